@@ -8,18 +8,17 @@ import (
 	"strings"
 )
 
-// NetworkPort is the usual gossip port of nodes that other hosts can reach. Nodes in pods must all use one port,
-// because DNS returns only their IP addresses. On other hosts, users can open this port in the firewall before they
-// start a node.
+// NetworkPort is the default gossip port for nodes reachable from other machines. It is fixed because DNS gives pods
+// only each other's IP addresses, and so that users can open it in a firewall ahead of time.
 const NetworkPort = 7946
 
-// Loopback is the address at which only this host can reach a node.
+// Loopback is 127.0.0.1, the default bind address.
 var Loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// ParseBind parses --bind. The value is ADDR, ADDR:PORT, INTERFACE, INTERFACE:PORT, or :PORT for the loopback address.
+// ParseBind sets s.Addr and s.Port from --bind, which is ADDR[:PORT], INTERFACE[:PORT], or :PORT for loopback.
 func (s *Settings) ParseBind() error {
 	host, digits, err := net.SplitHostPort(s.Bind)
-	if err != nil { // there is no port
+	if err != nil { // assume the port was omitted
 		host = strings.Trim(s.Bind, "[]")
 		digits = "0"
 	}
@@ -58,7 +57,7 @@ func (s *Settings) ParseBind() error {
 		s.Bind, strings.Join(names, ", "))
 }
 
-// firstReachable returns the first address that other nodes can reach. It prefers IPv4 addresses.
+// firstReachable returns the first global unicast or loopback address, preferring IPv4, or the zero Addr if there is none.
 func firstReachable(addrs []net.Addr) (first netip.Addr) {
 	for _, a := range addrs {
 		prefix, err := netip.ParsePrefix(a.String())
@@ -78,10 +77,11 @@ func firstReachable(addrs []net.Addr) (first netip.Addr) {
 	return first
 }
 
-// IsLinkLocal reports whether an IPv6 address is valid on one network interface only.
+// IsLinkLocal reports whether a is an IPv6 link-local unicast address.
 func IsLinkLocal(a netip.Addr) bool { return a.Is6() && a.IsLinkLocalUnicast() }
 
-// ParsePodIP parses --pod-ip, which overrides the IP address of --bind, but not the port.
+// ParsePodIP applies --pod-ip, if set, on top of [Settings.ParseBind]. It overrides the address and defaults the port to
+// [NetworkPort].
 func (s *Settings) ParsePodIP() error {
 	if s.PodIP == "" {
 		return nil
@@ -97,7 +97,7 @@ func (s *Settings) ParsePodIP() error {
 	return nil
 }
 
-// IsAddressSet reports whether the user has set the address to listen on. A port alone is not an address.
+// IsAddressSet reports whether the user chose a listen address, as opposed to just a port.
 func (s *Settings) IsAddressSet() bool {
 	if s.PodIP != "" {
 		return true

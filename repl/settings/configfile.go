@@ -19,20 +19,19 @@ import (
 
 const maxConfigSize = 1 << 20 // in bytes
 
-// configKeyPattern matches text that could be the name of a setting. Errors do not quote any other text from a
-// configuration file, because it may be a secret.
+// configKeyPattern matches plausible setting names. Errors don't quote any other key, since it could be a secret.
 var configKeyPattern = regexp.MustCompile(`^[a-z][a-z_-]{0,23}$`)
 
-// configKeys returns the settings that a file may have: those of a node with a prompt, so that parking serve can share
-// its file. serve ignores the ones that it lacks, as it ignores their variables.
+// configKeys returns the keys allowed in a config file. They are the same for every sub-command so that one file can be
+// shared; "parking serve" ignores those it has no flag for.
 func configKeys() []string {
 	var flags pflag.FlagSet
 	new(Settings).AddNodeFlags(&flags)
 	return slices.DeleteFunc(SettingNames(&flags), func(name string) bool { return name == "config" })
 }
 
-// readConfig returns the values of each setting in the YAML file at path. It does not interpret numbers, so that the
-// cookie 012 stays 012.
+// readConfig reads the YAML file at path, if any, and returns each setting's values. Scalars are kept as written, so
+// "cookie: 012" isn't treated as a number.
 func readConfig(env Env, path string) (map[string][]string, error) {
 	if path == "" {
 		return nil, nil
@@ -72,10 +71,10 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 			hint := spelling.DidYouMean(name, names, "settings have the same names as flags")
 			return nil, Usagef("%s: unknown setting %q; %s", path, name, hint)
 		case tag == "!!null" && name == "cookie":
-			values[name] = []string{""} // keep the empty cookie, which Settings.Check refuses
+			values[name] = []string{""} // for Settings.Check to reject
 		case tag == "!!null" && name == "data" && n.Value == "~":
-			values[name] = []string{""} // the user may mean the home directory, so Settings.Notes explains it
-		case tag == "!!null": // the setting keeps its default value
+			values[name] = []string{""} // probably meant as the home directory; Settings.Notes warns about it
+		case tag == "!!null": // counts as unset
 		case n.Kind == yaml.ScalarNode && strings.HasPrefix(tag, "!!"):
 			values[name] = []string{n.Value}
 		case n.Kind == yaml.SequenceNode:
@@ -84,14 +83,14 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 				return nil, configFileError(path, text, err)
 			}
 			values[name] = list
-		default: // a map, or a value with a private tag such as !vault
+		default: // a map, an alias, or a custom tag such as !vault
 			return nil, Usagef("%s: the setting %s must be a value or a list of values", path, name)
 		}
 	}
 	return values, nil
 }
 
-// parseConfig returns the settings in a YAML file. If the file has several documents, only one may have settings.
+// parseConfig decodes the top-level mapping of a YAML file, which may contain at most one non-empty document.
 func parseConfig(path string, text []byte) (settings map[string]yaml.Node, _ error) {
 	in := yaml.NewDecoder(bytes.NewReader(text))
 	for {
@@ -119,18 +118,18 @@ func parseConfig(path string, text []byte) (settings map[string]yaml.Node, _ err
 
 var yamlLine = regexp.MustCompile(`line (\d+)`)
 
-// configFileError returns an error that says which line of a configuration file to correct. It does not quote
-// the error of the YAML library, which may contain a secret from the file.
+// configFileError turns a YAML error into a usage error that points to the offending line. The original message is
+// withheld because it may quote a secret.
 func configFileError(path string, text []byte, err error) error {
 	if strings.Contains(err.Error(), "control characters") {
 		return Usagef("%s contains control characters; save it as plain text", path)
 	}
-	line := "1" // an error without a number is about the first line
+	line := "1" // the library omits the number for the first line
 	hint := ""
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line = m[1]
 	}
-	if bytes.ContainsRune(text, '\u00a0') { // YAML treats a no-break space as a letter
+	if bytes.ContainsRune(text, '\u00a0') { // YAML doesn't treat a non-breaking space as whitespace
 		hint = " and replace non-breaking spaces with ordinary ones"
 	} else if spelling.HasQuotes(string(text)) {
 		hint = " and replace curly quotes with straight ones"

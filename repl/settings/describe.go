@@ -22,7 +22,7 @@ type settingDescription struct {
 	Help   string `json:"help"`
 }
 
-// Describe returns all settings. The last two are directories, which have environment variables but no flags.
+// Describe returns the rows for "parking help config": one per flag, then the runtime and state directories.
 func (s *Settings) Describe(flags *pflag.FlagSet) (rows []settingDescription, err error) {
 	for _, name := range SettingNames(flags) {
 		f := flags.Lookup(name)
@@ -73,7 +73,7 @@ func (s *Settings) Describe(flags *pflag.FlagSet) (rows []settingDescription, er
 	return rows, nil
 }
 
-// describeCookie returns the text that "help config" prints instead of the secret cookie.
+// describeCookie says where the cookie comes from without revealing it.
 func (s *Settings) describeCookie() (value, source string) {
 	if s.UsesCookieSetting() {
 		return "(given)", s.Sources["cookie"]
@@ -89,7 +89,8 @@ func (s *Settings) describeCookie() (value, source string) {
 	return value, "cookie-file " + s.CookieFile
 }
 
-// WriteSettings writes the settings as JSON or as a table. If the table is too wide, it omits the column MEANING.
+// WriteSettings prints the result of [Settings.Describe] as JSON or a table. If the table is wider than opt.Width, it
+// drops the MEANING column.
 func WriteSettings(out io.Writer, settings []settingDescription, opt repl.Options) error {
 	if opt.Format == repl.JSON {
 		return json.NewEncoder(out).Encode(map[string][]settingDescription{"settings": settings})
@@ -111,7 +112,7 @@ func WriteSettings(out io.Writer, settings []settingDescription, opt repl.Option
 	if isTooWide() {
 		lines = unlimited.RenderTable(header[:3], short)
 	}
-	if isTooWide() { // put value and source into one column, because only the last column can have several lines
+	if isTooWide() { // only the last column can wrap, so merge the value into it
 		lines = opt.RenderTable([]string{"SETTING", "VALUE   SOURCE"}, narrow)
 	}
 	_, err := io.WriteString(out, lines)

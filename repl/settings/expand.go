@@ -11,12 +11,12 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// ErrNoHome means that a path begins with ~, and the variable HOME is not set.
+// ErrNoHome is returned when a path starts with ~ but $HOME is unset or empty.
 var ErrNoHome = errors.New("no home directory")
 
-// Expand returns the path that a user means in a setting. No shell reads a configuration file or an environment file, and
-// no shell knows typographic quotes. So Expand removes quotes and blanks around the path, replaces ~ and $VARIABLE, and
-// refuses what would create a file with a surprising name. The part of the path that exists is always taken literally.
+// Expand resolves a path from a setting. Config and environment files don't pass through a shell, and shells leave curly
+// quotes alone, so Expand itself strips surrounding quotes and spaces and expands ~ and $VARIABLE. It rejects likely
+// mistakes rather than create an oddly named file. Any leading part of the path that already exists is taken literally.
 func (e Env) Expand(typed string) (string, error) {
 	path, err := e.ExpandHome(typed)
 	if err != nil {
@@ -47,11 +47,10 @@ func (e Env) Expand(typed string) (string, error) {
 	return path, checkNewPart(typed, path)
 }
 
-// pathVariable matches $HOME and ${home}.
+// pathVariable matches $NAME and ${name}. Without braces, the name must be uppercase.
 var pathVariable = regexp.MustCompile(`\$(?:[A-Z_][A-Z0-9_]*\b|\{\w+\})`)
 
-// ExpandHome replaces ~/ at the beginning of a path by the home directory. It is enough for the arguments of commands,
-// whose quotes a shell or the prompt has removed.
+// ExpandHome expands only a leading ~/. Use it for command arguments, which the shell or prompt has already unquoted.
 func (e Env) ExpandHome(path string) (string, error) {
 	rest, ok := strings.CutPrefix(path, "~/")
 	if !ok {
@@ -64,7 +63,7 @@ func (e Env) ExpandHome(path string) (string, error) {
 	return filepath.Join(home, rest), nil
 }
 
-// splitExisting splits a path behind its longest part that exists.
+// splitExisting splits path after the last component that exists on disk.
 func splitExisting(path string) (existing, rest string) {
 	existing = path
 	for existing != "" {
@@ -76,11 +75,11 @@ func splitExisting(path string) (existing, rest string) {
 	return existing, path[len(existing):]
 }
 
-// strayQuote matches a quote at the beginning of a name, or one at the end of a path that has no opening quote.
+// strayQuote matches a quote at the start of a path component, or an unmatched closing quote at the end of the path.
 var strayQuote = regexp.MustCompile(fmt.Sprintf(`(?:^|/)["'%s]|^[^"%s]*["%s]$`,
 	spelling.DoubleQuotes+spelling.SingleQuotes, spelling.OpeningQuotes, spelling.ClosingQuotes))
 
-// pathMistakes are spellings that hardly anybody wants in the name of a new file.
+// pathMistakes lists patterns that are legal in a file name but almost never intended.
 var pathMistakes = []struct {
 	pattern *regexp.Regexp
 	problem string
@@ -95,7 +94,7 @@ var pathMistakes = []struct {
 	{regexp.MustCompile(`^(?:--|[–—])[a-z]`), "looks like a flag; the previous flag is missing its path"},
 }
 
-// checkNewPart returns an error if the part of a path that does not exist has a mistake.
+// checkNewPart looks for pathMistakes in the part of path that doesn't exist yet. Errors quote the path as typed.
 func checkNewPart(typed, path string) error {
 	if path == "" {
 		return fmt.Errorf("the path %.200q is empty; specify a path or omit the setting", typed)

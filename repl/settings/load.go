@@ -16,24 +16,23 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// Sources maps the name of a setting to the place where the user has set it: "flag --spaces",
-// "env PARKING_SPACES" or "file lot.yaml". A setting with its default value has no entry.
+// Sources records where each setting came from, such as "flag --spaces", "env PARKING_SPACES" or "file lot.yaml". It is
+// keyed by flag name, and unset settings have no entry.
 type Sources map[string]string
 
-// SourceKind returns "flag", "env" or "file", or "" if the setting has its default value.
+// SourceKind returns "flag", "env" or "file", or "" if the setting is unset.
 func (s Sources) SourceKind(name string) string {
 	kind, _, _ := strings.Cut(s[name], " ")
 	return kind
 }
 
-// IsSet reports whether the user has set the setting by a flag, an environment variable or the configuration file.
+// IsSet reports whether the setting was specified in any source.
 func (s Sources) IsSet(name string) bool { return s[name] != "" }
 
-// OnCommandLine reports whether the user has set the setting by a flag.
+// OnCommandLine reports whether the setting was passed as a flag.
 func (s Sources) OnCommandLine(name string) bool { return s.SourceKind(name) == "flag" }
 
-// SettingError returns a usage error about a setting. The error names the environment variable or the file
-// that has the wrong value.
+// SettingError wraps err in a [UsageError]. If the setting came from a variable or file, the message says which.
 func (s Sources) SettingError(name string, err error) error {
 	if s.IsSet(name) && !s.OnCommandLine(name) {
 		err = fmt.Errorf("%w (%s)", err, s[name])
@@ -41,8 +40,8 @@ func (s Sources) SettingError(name string, err error) error {
 	return &UsageError{err}
 }
 
-// Load sets the flags that are not on the command line: from environment variables, or else from the configuration
-// file. After an error, it still sets the other flags, because the caller needs --log-format to print the error.
+// Load fills in the flags missing from the command line, preferring the environment to the config file, and records each
+// source in s. It carries on past errors and returns the first, because the caller needs --log-format to print it.
 func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 	path := ""
 	if f := flags.Lookup("config"); f != nil {
@@ -61,7 +60,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		if name == "ui" && f.Value.Type() == "bool" {
 			text = uiAsBool(text)
 		}
-		if text == "" && name != "cookie" { // keep an empty cookie, which Settings.Check refuses
+		if text == "" && name != "cookie" { // empty means unset, but Settings.Check must reject an empty cookie
 			inEnv = false
 		}
 		switch {
@@ -69,7 +68,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 			s[name] = "flag --" + name
 			continue
 		case name == "command" && flags.Changed("file"), name == "file" && flags.Changed("command"):
-			continue // --command and --file exclude each other, and the command line wins
+			continue // -c and -f are mutually exclusive, and the command line wins
 		case inEnv:
 			s[name] = "env " + EnvVariable(name)
 			values = []string{text}
@@ -88,8 +87,8 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 	return firstErr
 }
 
-// uiAsBool translates a node's value of PARKING_UI for the sub-commands whose --ui is a switch. "off" turns their page off,
-// too. An address only says where nodes serve theirs, so it counts as not set.
+// uiAsBool adapts PARKING_UI for sub-commands whose --ui flag is a boolean. "off" becomes false. An address is meant for
+// nodes, so it counts as unset.
 func uiAsBool(text string) string {
 	switch value := spelling.Unquote(text); {
 	case value == ListenerOff:
@@ -100,10 +99,10 @@ func uiAsBool(text string) string {
 	return text
 }
 
-// setFlag sets a flag to the values from the environment or the configuration file.
+// setFlag assigns values from the environment or config file to f, without marking it as changed.
 func setFlag(f *pflag.Flag, values []string) (err error) {
-	// YAML keeps typographic quotes, and docker run --env-file keeps all quotes. They count in a cookie, and in a path
-	// if such a file exists.
+	// YAML leaves curly quotes in a value, and "docker run --env-file" leaves all quotes. Strip them except from the
+	// cookie, where they are significant, and from paths, which Env.Expand handles.
 	kind, _ := pflag.UnquoteUsage(f)
 	keepQuotes := kind == "SECRET" || kind == "FILE" || kind == "DIR"
 	if !keepQuotes {
@@ -118,7 +117,7 @@ func setFlag(f *pflag.Flag, values []string) (err error) {
 		return fmt.Errorf("invalid value for %s: expected a single value, not a list", f.Name)
 	}
 	text := values[0]
-	if f.Value.Type() == "int" { // f.Value.Set would read 010 as eight
+	if f.Value.Type() == "int" { // force decimal, since pflag would parse 010 as octal
 		var n int
 		n, err = strconv.Atoi(text)
 		if err == nil {
@@ -132,13 +131,13 @@ func setFlag(f *pflag.Flag, values []string) (err error) {
 	return nil
 }
 
-// ExpectedValue describes what f accepts, for an error message. It omits strings, which never fail to parse.
+// ExpectedValue describes f's type for an error message. It returns "" for strings, which always parse.
 func ExpectedValue(f *pflag.Flag) string {
 	kinds := map[string]string{"int": "a whole number", "bool": "true or false", "duration": "a duration such as 300ms"}
 	return kinds[f.Value.Type()]
 }
 
-// TypedFlags returns the flags that the user has typed, each in the form --NAME=VALUE.
+// TypedFlags returns the flags that were passed on the command line, as --NAME=VALUE arguments.
 func TypedFlags(flags *pflag.FlagSet) (args []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}
@@ -162,23 +161,21 @@ func SettingNames(flags *pflag.FlagSet) (names []string) {
 	return names
 }
 
-// EnvPrefix is the beginning of the name of each environment variable that is a setting.
+// EnvPrefix is the prefix of parking's environment variables.
 const EnvPrefix = "PARKING_"
 
-// EnvVariable returns the name of a setting's environment variable, such as PARKING_LOG_LEVEL for log-level.
+// EnvVariable returns a setting's environment variable, such as PARKING_LOG_LEVEL for log-level.
 func EnvVariable(setting string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
 }
 
-// kubernetesVariable matches the variables that Kubernetes sets for each service, such as
-// PARKING_SERVICE_HOST. They are not settings.
+// kubernetesVariable matches the variables that Kubernetes injects for each Service, such as PARKING_SERVICE_HOST.
 var kubernetesVariable = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT|PORT)(_|$)`)
 
-// UnknownVariables returns a note about each environment variable that begins with PARKING_ and that no
-// sub-command reads. Usually the user has misspelt its name.
+// UnknownVariables returns a warning for each non-empty PARKING_ variable that no sub-command reads, usually a typo.
 func (e Env) UnknownVariables(root *cobra.Command) (notes []string) {
-	// The library cobra reads the last two of these variables. The loop below starts with the root command, so that
-	// DidYouMean prefers its settings to similar ones of the sub-commands.
+	// ACTIVE_HELP and COMPLETION_DESCRIPTIONS belong to cobra. The root command goes first so that DidYouMean prefers its
+	// settings to similar ones in sub-commands.
 	known := []string{EnvPrefix + "RUNTIME_DIR", EnvPrefix + "ACTIVE_HELP", EnvPrefix + "COMPLETION_DESCRIPTIONS"}
 	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
 		for _, name := range SettingNames(c.Flags()) {
@@ -201,7 +198,7 @@ func (e Env) UnknownVariables(root *cobra.Command) (notes []string) {
 	return notes
 }
 
-// Notes returns notes about settings that probably do not say what the user means.
+// Notes returns warnings about settings that are accepted but probably don't do what the user intended.
 func (s *Settings) Notes(root *cobra.Command) []string {
 	notes := s.UnknownVariables(root)
 	if s.IsSet("data") && s.Data == "" {

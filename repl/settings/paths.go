@@ -9,27 +9,26 @@ import (
 	"parking/node/discover"
 )
 
-// Env has environment variables, each as NAME=VALUE.
+// Env is an environment in the form returned by [os.Environ].
 type Env []string
 
-// Lookup returns the value of a variable, and whether it is set.
+// Lookup returns a variable's value and reports whether it is set.
 func (e Env) Lookup(name string) (value string, isSet bool) {
 	for _, v := range e {
 		if rest, ok := strings.CutPrefix(v, name+"="); ok {
-			value, isSet = rest, true // if a variable is set twice, the last value counts
+			value, isSet = rest, true // keep going: the last assignment wins
 		}
 	}
 	return value, isSet
 }
 
-// Get returns the value of a variable, or "" if it is not set.
+// Get returns a variable's value, or "" if it is unset.
 func (e Env) Get(name string) string {
 	value, _ := e.Lookup(name)
 	return value
 }
 
-// RuntimeDir returns the directory in which the nodes of this host find each other. The result source is the
-// environment variable that sets the path, or "default".
+// RuntimeDir returns the directory where nodes on this machine find each other. source is "env NAME" or "default".
 func (e Env) RuntimeDir() (dir, source string, err error) {
 	const own = EnvPrefix + "RUNTIME_DIR"
 	const xdg = "XDG_RUNTIME_DIR"
@@ -41,24 +40,23 @@ func (e Env) RuntimeDir() (dir, source string, err error) {
 	switch {
 	case given != "":
 		return dir, "env " + own, err
-	case dir == filepath.Join(e.Get(xdg), "parking"): // false if discover has ignored an unusable XDG directory
+	case dir == filepath.Join(e.Get(xdg), "parking"): // discover skips the XDG directory if it is unusable
 		return dir, "env " + xdg, err
 	}
 	return dir, "default", err
 }
 
-// StateDir returns the directory in which prompts save their histories. The result source is the environment variable
-// that sets the path, or "default".
+// StateDir returns the directory for command history and course progress. source is "env NAME" or "default".
 func (e Env) StateDir() (dir, source string, err error) {
 	const xdg = "XDG_STATE_HOME"
-	if dir := e.Get(xdg); filepath.IsAbs(dir) { // the XDG specification says to ignore a relative path
+	if dir := e.Get(xdg); filepath.IsAbs(dir) { // the XDG spec says to ignore relative paths
 		return filepath.Join(dir, "parking"), "env " + xdg, nil
 	}
 	dir, err = e.ExpandHome("~/.local/state/parking")
 	return dir, "default", err
 }
 
-// DataDir returns the directory in which this node keeps the lot, or "" if it keeps the lot only in memory.
+// DataDir returns the absolute path of this node's subdirectory of --data, or "" if the lot is kept only in memory.
 func (s *Settings) DataDir() (string, error) {
 	dir, err := s.Expand(s.Data)
 	if err != nil || dir == "" {
@@ -67,7 +65,7 @@ func (s *Settings) DataDir() (string, error) {
 	return filepath.Abs(filepath.Join(dir, s.Name))
 }
 
-// checkPath returns an error if Expand refuses the spelling of a path. A missing home directory is no wrong setting.
+// checkPath validates path with Expand. It ignores [ErrNoHome], which isn't the setting's fault.
 func (e Env) checkPath(path string) error {
 	if _, err := e.Expand(path); !errors.Is(err, ErrNoHome) {
 		return err
@@ -75,7 +73,7 @@ func (e Env) checkPath(path string) error {
 	return nil
 }
 
-// absolutePath returns the absolute form of path. After an error, it returns path unchanged.
+// absolutePath expands path and makes it absolute. On failure it returns path unchanged.
 func (e Env) absolutePath(path string) string {
 	expanded, err := e.Expand(path)
 	if err != nil {

@@ -1,4 +1,9 @@
-// Package settings has the settings of a node. A user gives them as flags, as environment variables or in a file.
+// Package settings defines a node's configuration and loads it from flags, environment variables and a YAML file, in
+// that order of precedence.
+//
+// Each setting is declared once, as a flag, and its variable and YAML key are derived from the flag's name. After the
+// command line is parsed, [Sources.Load] fills in the remaining flags and [Settings.Check] validates the result. Start
+// with settings.go.
 package settings
 
 import (
@@ -20,7 +25,8 @@ import (
 	"parking/repl"
 )
 
-// Settings holds the flags of a node. The method Check parses some of them into the fields below Sources.
+// Settings is a node's configuration. The first group of fields holds raw flag values, from which [Settings.Check]
+// derives Level through Seeds.
 type Settings struct {
 	Name, Cookie, CookieFile, Cluster string
 	Join                              []string
@@ -37,15 +43,15 @@ type Settings struct {
 	Level       slog.Level
 	Addr        netip.Addr
 	Port        int
-	MetricsAddr netip.AddrPort // where to serve metrics; the zero value if --metrics is off
-	UIAddr      netip.AddrPort // where to serve the live page; the zero value if --ui is off
-	JoinLocal   bool           // whether to join the nodes of this host
-	Seeds       node.Seeds     // looks up nodes by DNS; nil unless --discover is dns:NAME
+	MetricsAddr netip.AddrPort // zero if --metrics is off
+	UIAddr      netip.AddrPort // zero if --ui is off
+	JoinLocal   bool           // discover other nodes on this machine
+	Seeds       node.Seeds     // nil unless --discover is dns:NAME
 
 	HasSkippedLot bool // a node without --sname couldn't open a stored lot, either now or when it created its own
 }
 
-// TerminalFlags holds the flags that parking attach shares with parking node.
+// TerminalFlags holds the scripting and output flags, which nodes share with sub-commands such as "parking attach".
 type TerminalFlags struct {
 	Env
 	Commands []string
@@ -54,11 +60,11 @@ type TerminalFlags struct {
 	NoColor  bool
 }
 
-// Special values of --discover, --metrics and --log-format.
+// Keywords accepted by --discover, --metrics, --ui and --log-format.
 const (
 	DiscoverHost = "host"
 	DiscoverNone = "none"
-	DiscoverDNS  = "dns:" // prefix of a DNS name
+	DiscoverDNS  = "dns:" // followed by NAME[:PORT]
 	ListenerOff  = "off"
 	logText      = "text"
 	LogJSON      = "json"
@@ -68,18 +74,17 @@ const defaultCookieFile = "~/.parking.cookie"
 
 const nameUsage = "this node's `NAME`, up to 32 characters from a-z, 0-9 and -"
 
-// AddNodeFlags adds the flags of parking node.
+// AddNodeFlags registers the flags for "parking node".
 func (s *Settings) AddNodeFlags(f *pflag.FlagSet) {
 	s.addCommonFlags(f)
 	s.AddFlags(f)
 }
 
-// AddServeFlags adds the flags of parking serve. Some defaults differ from parking node, because a service
-// usually reaches other nodes over a real network, and monitoring programs watch it.
+// AddServeFlags registers the flags for "parking serve", with defaults suited to a monitored service on a real network.
 func (s *Settings) AddServeFlags(f *pflag.FlagSet) {
 	s.addCommonFlags(f)
 	f.Lookup("sname").Usage = nameUsage + " (required)"
-	s.Format = string(repl.Table) // parking serve has no --format, but "help config" needs a format
+	s.Format = string(repl.Table) // serve has no --format, but Check and "help config" need a valid one
 	defaults := map[string]string{
 		"profile":   string(node.LAN),
 		"metrics":   "127.0.0.1:9102",
@@ -89,12 +94,12 @@ func (s *Settings) AddServeFlags(f *pflag.FlagSet) {
 	for name, value := range defaults {
 		flag := f.Lookup(name)
 		flag.DefValue = value
-		_ = flag.Value.Set(value) // cannot fail, because a string flag accepts any value
+		_ = flag.Value.Set(value) // string flags accept any value
 	}
 }
 
 func (s *Settings) addCommonFlags(f *pflag.FlagSet) {
-	f.SortFlags = false // help lists the flags in the order of the calls below
+	f.SortFlags = false // list flags in declaration order
 	f.StringVar(&s.Name, "sname", "", nameUsage+"; if omitted, the node picks a free one")
 	f.StringVar(&s.Cookie, "cookie", "", "`SECRET` shared by all nodes in the cluster")
 	f.StringVar(&s.CookieFile, "cookie-file", defaultCookieFile,
@@ -122,7 +127,7 @@ func (s *Settings) addCommonFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.Config, "config", "", "read settings from a YAML `FILE` whose keys are flag names")
 }
 
-// AddFlags adds the flags that parking attach also has.
+// AddFlags registers -c, -f, --format and --no-color.
 func (t *TerminalFlags) AddFlags(f *pflag.FlagSet) {
 	f.StringArrayVarP(&t.Commands, "command", "c", nil, "run `COMMAND` and exit (repeatable)")
 	f.StringArrayVarP(&t.Files, "file", "f", nil, "run the commands in `FILE` and exit (repeatable)")
@@ -130,12 +135,12 @@ func (t *TerminalFlags) AddFlags(f *pflag.FlagSet) {
 	t.AddColorFlag(f)
 }
 
-// AddColorFlag adds --no-color.
+// AddColorFlag registers only --no-color.
 func (t *TerminalFlags) AddColorFlag(f *pflag.FlagSet) {
 	f.BoolVar(&t.NoColor, "no-color", false, "turn off colours (same as setting NO_COLOR)")
 }
 
-// RenderOptions returns the options for rendering answers, or a usage error.
+// RenderOptions validates the terminal flags and returns the output options they select. Any error is a [UsageError].
 func (t *TerminalFlags) RenderOptions(isTerminal bool) (repl.Options, error) {
 	if len(t.Commands) > 0 && len(t.Files) > 0 {
 		return repl.Options{}, Usagef("-c and -f can't be combined; use -c 'source FILE' instead of -f FILE")
@@ -147,13 +152,13 @@ func (t *TerminalFlags) RenderOptions(isTerminal bool) (repl.Options, error) {
 	return repl.Options{Format: format, Color: t.UseColor(isTerminal)}, nil
 }
 
-// UseColor reports whether to print colours. The argument says whether the output is a terminal.
+// UseColor reports whether to colour the output, given whether it goes to a terminal.
 func (t *TerminalFlags) UseColor(isTerminal bool) bool {
 	return isTerminal && !t.NoColor && t.Get("NO_COLOR") == "" && t.Get("TERM") != "dumb"
 }
 
-// Check parses the settings and returns the first error. It accepts a missing name, because the node or parking lab
-// chooses one later.
+// Check validates the settings and fills in the derived fields. It returns the first problem as a [UsageError]. An empty
+// name is allowed, since the node or "parking lab" picks one later.
 func (s *Settings) Check() error {
 	var nameErr error
 	if s.Name != "" {
@@ -162,6 +167,7 @@ func (s *Settings) Check() error {
 	_, pushErr := node.ParsePush(s.Push)
 	_, profileErr := node.ParseProfile(s.Profile)
 	levelErr := s.Level.UnmarshalText([]byte(s.LogLevel))
+	// Every check runs, in order. ParsePodIP must follow ParseBind, whose result it overrides.
 	checks := []struct {
 		setting string
 		err     error
@@ -202,7 +208,6 @@ func (s *Settings) Check() error {
 	return err
 }
 
-// errorfIf returns an error with this text if cond is true, and nil otherwise.
 func errorfIf(cond bool, format string, args ...any) error {
 	if !cond {
 		return nil
@@ -229,15 +234,14 @@ func isHostPort(s string) bool {
 	return err == nil && n > 0
 }
 
-// parseDiscover parses --discover. With dns:NAME a node does not search this host for other nodes, because
-// the DNS server returns all nodes of the cluster.
+// parseDiscover sets s.JoinLocal and s.Seeds. DNS replaces local discovery, since it should list the whole cluster.
 func (s *Settings) parseDiscover() error {
 	s.JoinLocal = s.Discover == DiscoverHost
 	s.Seeds = nil
 	name, byName := strings.CutPrefix(s.Discover, DiscoverDNS)
 	switch {
 	case byName:
-		seeds, err := dns.New(name, strings.Fields(s.DNSServer)...) // if DNSServer is empty, dns uses the system's servers
+		seeds, err := dns.New(name, strings.Fields(s.DNSServer)...) // an empty list selects the system's name servers
 		if err != nil {
 			return fmt.Errorf("--discover %.100q: %w", s.Discover, err)
 		}
@@ -250,8 +254,7 @@ func (s *Settings) parseDiscover() error {
 	return nil
 }
 
-// parseListener parses the value of --metrics or --ui into addr. The value :PORT means a port on the loopback address.
-// If the value is off, parseListener does not change addr.
+// parseListener parses a --metrics or --ui value into addr. A bare :PORT means loopback, and "off" leaves addr unchanged.
 func parseListener(flag, value string, addr *netip.AddrPort) (err error) {
 	if value == ListenerOff {
 		return nil
@@ -264,20 +267,20 @@ func parseListener(flag, value string, addr *netip.AddrPort) (err error) {
 	return errorfIf(err != nil, "invalid --%s %.80q: expected IP:PORT or off", flag, value)
 }
 
-// AwaitsJoin reports whether this node must reach the node in --join before it starts. Otherwise a node without
-// --sname would start alone under the name larry, and a cluster that already has a larry would refuse it later.
+// AwaitsJoin reports whether an unnamed node must reach its only --join address before starting. On its own it would
+// take the name larry, and later be rejected by a cluster that already has one.
 func (s *Settings) AwaitsJoin() bool { return !s.IsSet("sname") && len(s.Join) == 1 && s.Seeds == nil }
 
-// Scripted reports whether the commands come from the flags -c or -f.
+// Scripted reports whether commands were given with -c or -f.
 func (t *TerminalFlags) Scripted() bool { return len(t.Commands) > 0 || len(t.Files) > 0 }
 
-// Interactive reports whether the console shows a prompt.
+// Interactive reports whether to show a prompt: there is no script, and both stdin and stdout are terminals.
 func (t *TerminalFlags) Interactive() bool {
 	return !t.Scripted() && term.IsTerminal(int(os.Stdin.Fd())) && term.IsTerminal(int(os.Stdout.Fd()))
 }
 
-// UsesCookieSetting reports whether the node uses the setting "cookie" and not the cookie file. The flag --cookie-file
-// overrides a cookie from the environment or the configuration file.
+// UsesCookieSetting reports whether s.Cookie takes precedence over the cookie file. A --cookie-file on the command line
+// overrides a cookie from the environment or config file.
 func (s *Settings) UsesCookieSetting() bool {
 	if s.OnCommandLine("cookie") {
 		return true
@@ -285,7 +288,7 @@ func (s *Settings) UsesCookieSetting() bool {
 	return s.IsSet("cookie") && !s.OnCommandLine("cookie-file")
 }
 
-// Logger returns a logger with the format and level from the settings. Each line names the node and its cluster.
+// Logger returns a logger that honours --log-level and --log-format, and tags each record with the node and cluster.
 func (s *Settings) Logger(to io.Writer) *slog.Logger {
 	opt := &slog.HandlerOptions{Level: s.Level}
 	var h slog.Handler = slog.NewTextHandler(to, opt)
@@ -295,15 +298,15 @@ func (s *Settings) Logger(to io.Writer) *slog.Logger {
 	return slog.New(h).With("node", s.Name, "cluster", s.Cluster)
 }
 
-// DefaultUI is the default address of the live page. If its port is in use, a node takes the next free one.
+// DefaultUI is the live page's default address. If the port is taken, the node uses the next free one.
 const DefaultUI = "127.0.0.1:4000"
 
-// A UsageError reports a wrong command line or setting.
+// A UsageError reports an invalid command line or setting. It makes parking exit with status 2.
 type UsageError struct{ error }
 
 func (e *UsageError) Unwrap() error { return e.error }
 
-// Usagef returns a UsageError with this text.
+// Usagef is like [fmt.Errorf] but returns a [UsageError].
 func Usagef(format string, args ...any) error {
 	return &UsageError{fmt.Errorf(format, args...)}
 }

@@ -9,12 +9,11 @@ import (
 	"github.com/kballard/go-shellquote"
 )
 
-// MaskedCookie replaces the cookie in printed commands.
+// MaskedCookie is the placeholder for the cookie in printed commands.
 const MaskedCookie = "SECRET"
 
-// StartCommand returns the shell command that starts another node in this cluster. The argument secret is the cookie,
-// or MaskedCookie to hide it. The new node joins the node at addr, or discovers the cluster if addr is empty. If name
-// is empty, it chooses one.
+// StartCommand returns a shell command that adds a node to this cluster on the same machine. secret is the cookie or
+// [MaskedCookie]. If name is empty the new node picks its own, and if addr is empty it relies on discovery.
 func (s *Settings) StartCommand(name, secret, addr string) string {
 	line := s.ProgramName()
 	add := func(flag, value string) { line += " --" + flag + " " + shellquote.Join(value) }
@@ -25,9 +24,9 @@ func (s *Settings) StartCommand(name, secret, addr string) string {
 		add("config", s.absolutePath(s.Config))
 	}
 	switch {
-	case s.UsesCookieSetting() && s.SourceKind("cookie") == "file": // the file of --config contains the cookie
+	case s.UsesCookieSetting() && s.SourceKind("cookie") == "file": // covered by --config
 	case s.UsesCookieSetting() && s.SourceKind("cookie") == "env":
-		line += ` --cookie "$` + EnvVariable("cookie") + `"` // if the variable is not set, the node refuses to start
+		line += ` --cookie "$` + EnvVariable("cookie") + `"` // fails loudly in a shell where the variable is unset
 	case s.UsesCookieSetting():
 		add("cookie", secret)
 	case s.IsSet("cookie-file"):
@@ -42,8 +41,7 @@ func (s *Settings) StartCommand(name, secret, addr string) string {
 	if s.Data != "" {
 		add("data", s.absolutePath(s.Data))
 	}
-	// The new node may read the same configuration file and environment. If they set ports that this node already uses,
-	// override these ports.
+	// The new node may inherit our config file and environment, so override any ports they set to avoid a conflict.
 	isInherited := func(setting string) bool { return s.IsSet(setting) && !s.OnCommandLine(setting) }
 	switch {
 	case s.IsAddressSet():
@@ -63,8 +61,8 @@ func (s *Settings) StartCommand(name, secret, addr string) string {
 	return line
 }
 
-// Invitation returns the command that starts a node of this cluster on another machine, and a text that introduces
-// the command. The command contains the cookie only if the command line of this node contains it, too.
+// Invitation returns a shell command that joins this cluster from another machine, and a hint to print before it. The
+// cookie is revealed only if it was already on this node's command line.
 func (s *Settings) Invitation(at netip.AddrPort) (hint, command string) {
 	hint = "on another machine"
 	command = "parking --join " + at.String()
@@ -92,9 +90,9 @@ func (s *Settings) Invitation(at netip.AddrPort) (hint, command string) {
 	return hint + ":", command
 }
 
-// ProgramName returns the beginning of a shell command that runs this program: "parking" if it is in PATH, and its
-// full path otherwise. "go run" deletes the program at its end, so the user has to type "go run" again. If the user has
-// set PARKING_RUNTIME_DIR, the command also sets it.
+// ProgramName returns how to invoke this program from a shell: "parking" if that is on the PATH, or else the executable's
+// path. A binary built by "go run" is temporary, so it yields a "go run" command instead. The result starts with an
+// assignment to PARKING_RUNTIME_DIR if that is set.
 func (e Env) ProgramName() string {
 	name := "parking"
 	if _, err := exec.LookPath(name); err != nil {
