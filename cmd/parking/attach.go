@@ -35,7 +35,7 @@ after the name to stream the node's events instead, until you press Ctrl-C.`,
 				return settings.Usagef(`too many arguments; to run a command, pass it with -c, as in "parking attach %s -c spaces"`, name)
 			case len(args) > 2:
 				return settings.Usagef(`unexpected argument %.40q after "events"`, args[2])
-			case c.Flags().Changed("command"), c.Flags().Changed("file"): // their variables are meant for other runs
+			case c.Flags().Changed("command"), c.Flags().Changed("file"): // PARKING_COMMAND and PARKING_FILE are simply ignored
 				return settings.Usagef(`"parking attach %s events" doesn't run commands; remove -c and -f`, name)
 			}
 			return withSignals(c.Context(), func(ctx context.Context, _ *console.Signals) error {

@@ -65,7 +65,7 @@ By default it runs every workload except freeze, mend and start:
 func (b *benchmark) addFlags(f *pflag.FlagSet) {
 	b.Config = bench.DefaultConfig()
 	f.SortFlags = false
-	// Flags that accept numbers such as 100k are strings here. The method configure parses them.
+	// Flags that accept suffixes, as in 100k, are declared as strings and parsed by configure.
 	f.String("nodes", "3", "start `N` nodes; pass a list such as 3,10,30 to measure each size")
 	f.StringVar(&b.attachTo, "attach", "", "measure node `NAME`'s running cluster instead of starting a new one")
 	f.StringVar(&b.cluster, "cluster", "", "look in cluster `NAME`, if several have a node with the same name")
@@ -87,7 +87,7 @@ func (b *benchmark) addFlags(f *pflag.FlagSet) {
 	b.AddColorFlag(f)
 }
 
-// run measures the workloads and prints the results. After a signal or an error, it prints the results that it has.
+// run measures the workloads and prints the results, which may be partial after a signal or error.
 func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.FlagSet, workloads []string) error {
 	opt, err := b.RenderOptions(term.IsTerminal(int(os.Stdout.Fd())))
 	if err != nil {
@@ -135,12 +135,12 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 	}
 	failed := err != nil && !errors.Is(err, context.Canceled)
 	if failed && sig.EndingSignal() != 0 {
-		fmt.Fprintf(os.Stderr, "parking: %s\n", repl.Plain(err)) // withCleanup replaces err by an exit code
+		fmt.Fprintf(os.Stderr, "parking: %s\n", repl.Plain(err)) // withCleanup is about to replace err with an exitError
 	}
 	return err
 }
 
-// measure runs the benchmark. It prints each result as text at once, or all results as one JSON document at the end.
+// measure runs the benchmark. Text results are printed as they arrive, but JSON only at the end, as one document.
 func measure(ctx context.Context, cfg bench.Config, opt repl.Options) (*bench.Report, error) {
 	if opt.Format == repl.JSON {
 		r, err := bench.Run(ctx, cfg, func(*bench.Report) error { return nil })
@@ -157,7 +157,7 @@ func measure(ctx context.Context, cfg bench.Config, opt repl.Options) (*bench.Re
 	return r, err
 }
 
-// configure fills b.Config from the flags and from the names of the workloads.
+// configure parses the string-valued flags into b.Config and rejects conflicting flags.
 func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err error) {
 	b.Workloads = workloads
 	if b.attachTo != "" {
@@ -196,7 +196,7 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 	return err
 }
 
-// splitFlags splits values such as "--push fanout" into words. The error for a wrong value names the flag.
+// splitFlags splits and validates node flags such as "--push fanout". name is the bench flag to blame in errors.
 func splitFlags(name string, values []string) (args []string, err error) {
 	for _, v := range values {
 		words, err := shellquote.Split(v)

@@ -15,10 +15,11 @@ import (
 	"parking/scripts"
 )
 
-// noFiles tells the shell not to complete file names.
+// noFiles stops the shell from falling back to file name completion.
 const noFiles = cobra.ShellCompDirectiveNoFileComp
 
-// addCompletion adds the completion command, and the functions that complete arguments and values of flags.
+// addCompletion adds the "completion" sub-command and registers completions for flag values. Call it after all other
+// sub-commands have been added.
 func addCompletion(root *cobra.Command) {
 	root.CompletionOptions.SetDefaultShellCompDirective(noFiles)
 	root.InitDefaultCompletionCmd()
@@ -39,12 +40,12 @@ func addCompletion(root *cobra.Command) {
 	addTo = func(c *cobra.Command) {
 		for name, f := range values {
 			if c.Flags().Lookup(name) != nil {
-				_ = c.RegisterFlagCompletionFunc(name, f) // fails only if the flag already has such a function
+				_ = c.RegisterFlagCompletionFunc(name, f) // fails only if one is already registered
 			}
 		}
 		if c.CommandPath() == "parking completion" {
 			c.Short = "print a shell completion script"
-			c.Run = func(c *cobra.Command, _ []string) { _ = c.Help() } // without Run, cobra does not check Args
+			c.Run = func(c *cobra.Command, _ []string) { _ = c.Help() } // cobra only validates Args on runnable commands
 			for _, shell := range append(c.Commands(), c) {
 				shell.Args = noArgs
 			}
@@ -87,7 +88,7 @@ func completeWorkload(*cobra.Command, []string, string) (names []string, _ cobra
 	return names, noFiles
 }
 
-// completeSession completes the names of built-in sessions, and the paths of files that may contain a session.
+// completeSession offers built-in sessions, session and Markdown files, and directories.
 func completeSession(_ *cobra.Command, _ []string, word string) (names []string, d cobra.ShellCompDirective) {
 	d = noFiles
 	for _, name := range scripts.Names() {
@@ -98,7 +99,7 @@ func completeSession(_ *cobra.Command, _ []string, word string) (names []string,
 	for _, path := range repl.Files(word, env().ExpandHome) {
 		isDir := strings.HasSuffix(path, "/")
 		if isDir {
-			d |= cobra.ShellCompDirectiveNoSpace // add no blank, because the user may type more of the path
+			d |= cobra.ShellCompDirectiveNoSpace // let the user continue the path
 		}
 		if isDir || slices.Contains([]string{scripts.Ext, ".md"}, filepath.Ext(path)) {
 			names = append(names, path)

@@ -15,7 +15,7 @@ import (
 	"parking/scripts"
 )
 
-// newDemo returns a demo with default values. The commands demo and learn add flags that change these values.
+// newDemo returns the defaults shared by demo, compare and learn.
 func newDemo(sources settings.Sources) show.Demo {
 	return show.Demo{
 		Config:        session.DefaultConfig(),
@@ -58,7 +58,7 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 			if len(args) == 0 {
 				args = []string{show.FirstSession}
 			}
-			nodesStay := d.UI || d.KeepNodes // until the user ends the demo
+			nodesStay := d.UI || d.KeepNodes // the nodes outlive the session
 			writesFile := d.RecordPath != "" || d.Update
 			switch {
 			case d.Pace < 0:
@@ -73,7 +73,7 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 			})
 		},
 	}
-	// Each run of the program builds all commands, and parsing the sessions would take longer than the rest of that.
+	// List the sessions lazily. Every invocation builds the whole command tree, and parsing them would dominate that.
 	c.SetHelpFunc(func(c *cobra.Command, args []string) {
 		c.Long += listSessions()
 		c.Root().HelpFunc()(c, args)
@@ -94,7 +94,6 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 	return c
 }
 
-// listSessions returns a line with the name and the title of each built-in session.
 func listSessions() string {
 	var list strings.Builder
 	for _, name := range scripts.Names() {
@@ -105,7 +104,6 @@ func listSessions() string {
 	return list.String()
 }
 
-// compareCommand returns the command that plays one session under each ledger.
 func compareCommand(sources settings.Sources) *cobra.Command {
 	d := newDemo(sources)
 	c := &cobra.Command{
@@ -125,7 +123,7 @@ the shorter "partition" session.`,
 				return settings.Usagef("expected one session, got %d", len(args))
 			}
 			if d.UI && len(args) == 0 {
-				args = []string{"partition"} // the full lot takes too many steps for an audience
+				args = []string{"partition"} // the usual default has too many steps for an audience
 			}
 			script, err := session.Parse("a full lot in two halves", strings.NewReader(show.FullLotInTwoHalves()))
 			if len(args) == 1 {

@@ -17,8 +17,7 @@ import (
 	"parking/repl/settings"
 )
 
-// noArgs returns a usage error if there are arguments. If c has sub-commands, the error suggests the sub-command with
-// the most similar name.
+// noArgs is like [cobra.NoArgs], but its error points to the likely cause, such as curly quotes or a misspelt sub-command.
 func noArgs(c *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
@@ -41,7 +40,7 @@ func noArgs(c *cobra.Command, args []string) error {
 	return settings.Usagef("unknown sub-command %.40q; %s", args[0], repl.DidYouMean(args[0], names, hint))
 }
 
-// flagError converts an error of the flag parser to a usage error with advice.
+// flagError turns a pflag error into a usage error, adding the expected type or a similar flag where it can.
 func flagError(c *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		f := invalid.GetFlag()
@@ -49,7 +48,7 @@ func flagError(c *cobra.Command, err error) error {
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
-		if short := unknown.GetSpecifiedShortnames(); short != "" { // the user typed -sname instead of --sname
+		if short := unknown.GetSpecifiedShortnames(); short != "" { // probably a missing hyphen, as in -sname
 			name = short
 		}
 		var flags []string
@@ -61,11 +60,10 @@ func flagError(c *cobra.Command, err error) error {
 	return settings.Usagef("%w", err)
 }
 
-// helpEntryName matches the name of a flag or command in a help text, and the blanks before its description.
+// helpEntryName matches the first column of a flag or command listing, including its padding.
 var helpEntryName = regexp.MustCompile(`^ +\S.*?  +`)
 
-// wrapHelp breaks the lines of a help text that are wider than the window. If a description needs several lines, they
-// all begin in the same column.
+// wrapHelp wraps help text to width, with a hanging indent for flag and command descriptions.
 func wrapHelp(text string, width int) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
@@ -79,11 +77,11 @@ func wrapHelp(text string, width int) string {
 	return b.String()
 }
 
-// addHelp adds the commands "help" and "help config".
+// addHelp adds "help" and "help config", and post-processes cobra's help to group the flags and fit the window.
 func addHelp(root *cobra.Command, sources settings.Sources) {
 	write := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
-		width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0 without a terminal, which means an unlimited width
+		width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0, meaning unlimited, if not a terminal
 		var text bytes.Buffer
 		out := c.OutOrStdout()
 		c.SetOut(&text)
@@ -116,7 +114,7 @@ run "parking help config serve".`
 	help.AddCommand(config)
 }
 
-// configCommand returns a command that prints all settings. The function addFlags adds a flag for each setting.
+// configCommand returns a command that prints the effective value and source of each setting that addFlags registers.
 func configCommand(sources settings.Sources, use, short string, addFlags func(*settings.Settings, *pflag.FlagSet)) *cobra.Command {
 	s := newSettings(sources)
 	c := &cobra.Command{
@@ -132,7 +130,7 @@ func configCommand(sources settings.Sources, use, short string, addFlags func(*s
 			if err != nil {
 				return err
 			}
-			opt.Width, _, _ = term.GetSize(int(os.Stdout.Fd())) // 0 without a terminal, which means an unlimited width
+			opt.Width, _, _ = term.GetSize(int(os.Stdout.Fd())) // 0, meaning unlimited, if not a terminal
 			rows, err := s.Describe(c.Flags())
 			if err != nil {
 				return err

@@ -13,7 +13,7 @@ import (
 	"parking/repl/settings"
 )
 
-// maxLabNodes limits the number of panes, so that each remains large enough to read.
+// maxLabNodes keeps the tmux panes large enough to read.
 const maxLabNodes = 12
 
 func labCommand(sources settings.Sources) *cobra.Command {
@@ -42,13 +42,13 @@ coloured stripes.`,
 		},
 	}
 	s.AddNodeFlags(c.Flags())
-	for _, name := range []string{"sname", "command", "file"} { // these flags make no sense in a lab, and checkLab says why
+	for _, name := range []string{"sname", "command", "file"} { // still parsed, so that checkLab can explain why they don't apply
 		c.Flags().Lookup(name).Hidden = true
 	}
 	return c
 }
 
-// checkLab checks the settings and names of the nodes of a lab.
+// checkLab validates the node names and the settings that all the nodes will share.
 func checkLab(s *settings.Settings, names []string) error {
 	switch {
 	case s.OnCommandLine("sname"):
@@ -62,7 +62,7 @@ func checkLab(s *settings.Settings, names []string) error {
 		}
 		return settings.Usagef("a lab can't run scripted commands (%s); type them at a node's prompt instead", source)
 	}
-	s.Name = "" // ignore a name from the environment, because each node of a lab has another name
+	s.Name = "" // ignore any name from the environment or config file
 	if err := s.Check(); err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func checkLab(s *settings.Settings, names []string) error {
 	return nil
 }
 
-// checkLabPorts refuses a setting that gives several nodes the same port.
+// checkLabPorts rejects settings that would make several nodes listen on the same port.
 func checkLabPorts(s *settings.Settings, nodes int) error {
 	refuse := func(setting, value, advice string) error {
 		return s.SettingError(setting, fmt.Errorf("--%s %s: %d nodes cannot share one port; %s", setting, value, nodes, advice))

@@ -1,5 +1,8 @@
-// Command parking runs a node of a distributed system. Each process is one named node with a prompt.
-// The README shows what to type.
+// Command parking runs one node of a distributed parking lot and opens a prompt on it. Its sub-commands attach to running
+// nodes, play demos and lessons, and run benchmarks. See the README for usage.
+//
+// This package handles the command line, signals and exit status, and leaves the rest to the packages under repl.
+// main.go builds the command tree. To follow a node from startup to shutdown, read runNode in node.go.
 package main
 
 import (
@@ -19,27 +22,25 @@ import (
 	"parking/repl/settings"
 )
 
-// version is the version of the program. A release build sets it: go build -ldflags '-X main.version=1.2.3'.
+// version is overridden in release builds with -ldflags '-X main.version=1.2.3'.
 var version = "0.5.0"
 
-// env returns the environment variables of this process.
 func env() settings.Env { return os.Environ() }
 
-// newSettings returns settings without values. The caller adds the flags, which set the default values.
+// newSettings returns empty settings. Defaults are filled in when the caller registers the flags.
 func newSettings(sources settings.Sources) *settings.Settings {
 	return &settings.Settings{Sources: sources, TerminalFlags: settings.TerminalFlags{Env: env()}}
 }
 
-// thisProgram returns the version of this program, and the function that ends its process.
 func thisProgram() host.Program { return host.Program{Version: version, Die: die} }
 
 func main() {
 	os.Exit(run(context.Background(), os.Args[1:]))
 }
 
-// run executes one command line, prints its error and returns the exit code.
+// run executes a command line, prints any error and returns the exit status.
 func run(ctx context.Context, args []string) int {
-	if i := slices.Index(args, "#"); i >= 0 { // zsh passes a comment after a typed command as arguments
+	if i := slices.Index(args, "#"); i >= 0 { // interactive zsh passes trailing comments as arguments
 		args = args[:i]
 	}
 	serve := newSettings(make(settings.Sources))
@@ -65,7 +66,7 @@ func run(ctx context.Context, args []string) int {
 		}
 	}
 	if c.CommandPath() == "parking serve" {
-		_ = serve.Load(c.Flags(), env()) // a wrong flag may have ended the command before it loaded --log-format
+		_ = serve.Load(c.Flags(), env()) // after a flag error, the log format hasn't been loaded yet
 		if serve.LogFormat == settings.LogJSON {
 			serve.Logger(os.Stderr).Error(message)
 			return code
@@ -75,10 +76,10 @@ func run(ctx context.Context, args []string) int {
 	return code
 }
 
-// rootCommand returns the command parking with all sub-commands. The sub-command "serve" uses the given settings, from
-// which the caller learns how to log an error.
+// rootCommand builds the command tree. The caller supplies the settings for "parking serve" so that it can report a
+// failure in the configured log format.
 func rootCommand(serve *settings.Settings) *cobra.Command {
-	sources := serve.Sources // all commands can share this map, because each process runs only one of them
+	sources := serve.Sources // safe to share, since only one command runs
 	root := nodeCommand(sources)
 	root.Use = "parking [node] [--sname NAME]"
 	root.Long = overview
@@ -108,10 +109,10 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	return root
 }
 
-// versionWriter passes on what cobra prints, but makes --version print the same line as the sub-command.
+// versionWriter filters cobra's output so that --version prints the same line as "parking version".
 //
-// SetVersionTemplate would do that, too. But a template can call any method by its name, so the linker would have to
-// keep all exported methods, and the program would grow by a sixth.
+// SetVersionTemplate would be simpler, but templates call methods by reflection. That forces the linker to keep every
+// exported method, which grows the binary by a sixth.
 type versionWriter struct{ io.Writer }
 
 func (w versionWriter) Write(text []byte) (int, error) {
@@ -123,17 +124,17 @@ func (w versionWriter) Write(text []byte) (int, error) {
 	return w.Writer.Write(text)
 }
 
-// The exit codes after a failure. If a signal ends the program, the code is 128 plus the signal's number.
+// Exit statuses. As in the shell, termination by a signal is reported as 128 plus the signal number.
 const (
 	exitFailed = 1
 	exitUsage  = 2
 	exitKilled = 137 // 128 + SIGKILL
 )
 
-// An exitError is the exit code after a signal.
+// An exitError makes the program exit silently with the given status.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
-// helpHint is the default advice at the end of a usage error.
+// helpHint is appended to usage errors that don't end in a "did you mean" suggestion.
 const helpHint = `see "parking --help"`

@@ -12,13 +12,13 @@ import (
 	"parking/repl/prompt"
 )
 
-// debounceWindow is the time after the first signal during which this program ignores further signals. Programs
-// such as timeout send each signal twice: to the process and to its group.
+// debounceWindow is how long to ignore repeats after the first terminating signal. Tools such as timeout(1) signal both
+// the process and its group, so one request can arrive twice.
 const debounceWindow = 100 * time.Millisecond
 
-// catchSignals returns a context that ends at the first SIGINT, SIGTERM or SIGHUP. While a prompt reads the terminal,
-// SIGINT does not end the context. The second signal ends the process at once. But if HasCleanup is set, the second
-// signal cancels Hurry, which makes the clean-up faster, and the third signal ends the process.
+// catchSignals installs the signal handler and returns a context that the first SIGINT, SIGTERM or SIGHUP cancels. A
+// further SIGINT or SIGTERM forces an exit (but see withCleanup). While a prompt is active, SIGINT goes to the prompt
+// instead. The caller must call Stop when done.
 func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 	ctx, cancel := context.WithCancel(parent)
 	hurryCtx, hurry := context.WithCancel(context.Background())
@@ -28,31 +28,29 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 		Hurry:            hurryCtx,
 		IgnoreBackground: func() { signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) },
 	}
-	// A node must not end when it writes to a closed pipe. Notify turns off the default action of SIGPIPE. Unlike
-	// Ignore, it does not affect the programs that this process starts.
+	// Writing to a closed pipe must not kill a node. Use Notify rather than Ignore, which child processes would inherit.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	in := make(chan os.Signal, 4)
 	signal.Notify(in, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGWINCH, syscall.SIGCONT)
-	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores SIGHUP
+	if !signal.Ignored(syscall.SIGHUP) { // respect nohup
 		signal.Notify(in, syscall.SIGHUP)
 	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		var first time.Time // the time of the signal that has ended ctx
+		var first time.Time // when a signal cancelled ctx
 		for sig := range in {
 			num, _ := sig.(syscall.Signal)
 			switch {
 			case num == syscall.SIGWINCH || num == syscall.SIGCONT:
 				trySend(s.Resize)
-				// After Ctrl-Z, the user can continue this process with the shell command bg. It then runs in the
-				// background, where its prompt cannot read the terminal.
+				// A process resumed in the background, as by "bg", can't read the terminal, so its prompt would seem to hang.
 				if num == syscall.SIGCONT && s.Prompting.Load() && prompt.IsBackgroundJob(int(os.Stdin.Fd())) {
 					fmt.Fprintln(os.Stderr, "\n"+`the node is running in the background; run "fg" to return to its prompt`)
 				}
 			case num == syscall.SIGINT && s.Prompting.Load():
 				trySend(s.Interrupt)
-			case num == syscall.SIGQUIT: // the Go runtime prints the stacks, which needs normal terminal modes
+			case num == syscall.SIGQUIT: // leave raw mode, then re-raise for the runtime's stack dump
 				restoreTerminal(s)
 				signal.Reset(num)
 				_ = syscall.Kill(os.Getpid(), num)
@@ -61,7 +59,7 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 				s.EndSignal.CompareAndSwap(0, int32(num))
 				cancel()
 			case time.Since(first) < debounceWindow:
-			case num == syscall.SIGHUP: // ignored: if a window closes, the shell and the terminal both send SIGHUP
+			case num == syscall.SIGHUP: // closing a window sends two: one from the terminal and one from the shell
 			case s.HasCleanup.Load() && s.Hurry.Err() == nil:
 				hurry()
 			default:
@@ -80,14 +78,14 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 	return ctx, s
 }
 
-// withSignals calls run with a context that ends at the first signal. After a signal, withSignals returns an exitError.
+// withSignals calls run under catchSignals. If a signal interrupted it, an exitError replaces its result.
 func withSignals(parent context.Context, run func(context.Context, *console.Signals) error) error {
 	ctx, sig := catchSignals(parent)
 	defer sig.Stop()
 	return exitResult(sig, run(ctx, sig))
 }
 
-// withCleanup is like withSignals, but the second signal only makes the clean-up faster.
+// withCleanup is like withSignals, but a second signal only hurries the cleanup; it takes a third to force an exit.
 func withCleanup(parent context.Context, run func(context.Context, *console.Signals) error) error {
 	return withSignals(parent, func(ctx context.Context, sig *console.Signals) error {
 		sig.HasCleanup.Store(true)
@@ -102,7 +100,7 @@ func trySend(c chan struct{}) {
 	}
 }
 
-// restoreTerminal restores the terminal modes that a prompt or another part of the program has changed.
+// restoreTerminal resets the terminal modes before an exit that skips deferred calls.
 func restoreTerminal(s *console.Signals) {
 	prompt.Restore()
 	if restore := s.Restore.Load(); restore != nil {
@@ -110,8 +108,7 @@ func restoreTerminal(s *console.Signals) {
 	}
 }
 
-// exitResult returns an exitError with the code for the signal that ends the program. Without such a signal, it returns
-// err.
+// exitResult returns an exitError if a signal triggered the shutdown, and err otherwise.
 func exitResult(s *console.Signals, err error) error {
 	if num := s.EndingSignal(); num != 0 {
 		return exitError(128 + num)
@@ -119,12 +116,11 @@ func exitResult(s *console.Signals, err error) error {
 	return err
 }
 
-// die ends the process at once, as kill -9 does, but restores the terminal. If the text why is not empty, die prints it
-// first.
+// die simulates kill -9. It exits without any cleanup beyond restoring the terminal and printing why, if non-empty.
 func die(why string) {
 	prompt.Restore()
 	if why != "" {
-		time.AfterFunc(30*time.Millisecond, func() { os.Exit(exitKilled) }) // in case a stopped terminal blocks the output
+		time.AfterFunc(30*time.Millisecond, func() { os.Exit(exitKilled) }) // in case the write blocks on a stalled terminal
 		fmt.Fprintln(os.Stderr, why)
 	}
 	os.Exit(exitKilled)
