@@ -1,0 +1,238 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"parking/node"
+	"parking/node/discover"
+	"parking/node/lab/testkit"
+	"parking/repl/settings"
+)
+
+// Stored lots for unnamedSettings.
+var (
+	larrysLot      = storedLot{name: "larry", cluster: "ours"}
+	garysLot       = storedLot{name: "gary", cluster: "ours"}
+	larrysForeign  = storedLot{name: "larry", cluster: "theirs"}
+	garysForeign   = storedLot{name: "gary", cluster: "theirs"}
+	harrysForeign  = storedLot{name: "harry", cluster: "theirs"}
+	harrysFallback = storedLot{name: "harry", cluster: "ours", isFallback: true}
+)
+
+// TestFreeNameRetries checks how RunUnderFreeName reacts to each way in which the node can fail to start.
+func TestFreeNameRetries(t *testing.T) {
+	errOther := errors.New("something else")
+	errLot := refusedLotError{errors.New("bad lot")}
+	errSecondLot := refusedLotError{errors.New("another bad lot")}
+	tests := map[string]struct {
+		lots    []storedLot
+		flags   []string
+		results []error  // returned by the attempts in turn; any further attempt succeeds
+		want    []string // attempts and notes, in order; * marks an attempt with HasSkippedLot
+		wantErr error
+	}{
+		"the name is free": {
+			want: []string{"larry"},
+		},
+		"a member has the name": {
+			results: []error{&node.NameTakenError{Members: []string{"gary"}}},
+			want:    []string{"larry", "harry"},
+		},
+		"a local node has the name": {
+			results: []error{discover.ErrNameTaken, discover.ErrNameTaken},
+			want:    []string{"larry", "gary", "harry"},
+		},
+		"any other error is final": {
+			results: []error{errOther},
+			want:    []string{"larry"},
+			wantErr: errOther,
+		},
+		"a damaged lot is skipped for another stored lot": {
+			lots:    []storedLot{larrysLot, garysLot},
+			results: []error{errLot},
+			want:    []string{"larry", "note: skipping the name larry: bad lot", "gary*"},
+		},
+		"a damaged lot is skipped for a cluster to join": {
+			lots:    []storedLot{garysLot},
+			flags:   []string{"--join", reservedAt(t, "127.0.0.1"), "--join", reservedAt(t, "127.0.0.1")},
+			results: []error{errLot},
+			want:    []string{"gary", "note: skipping the name gary: bad lot", "larry*"},
+		},
+		"a damaged lot is not replaced by an empty one": {
+			lots:    []storedLot{garysLot},
+			results: []error{errLot},
+			want:    []string{"gary"},
+			wantErr: errLot,
+		},
+		"a damaged lot is not replaced after a foreign one is skipped": {
+			lots:    []storedLot{garysLot, harrysForeign},
+			results: []error{errLot, errSecondLot},
+			want:    []string{"gary", "note: skipping the name gary: bad lot", "harry*"},
+			wantErr: errSecondLot,
+		},
+		"a foreign lot is skipped for an empty one, with a single note": {
+			lots:    []storedLot{garysForeign},
+			results: []error{errLot, discover.ErrNameTaken},
+			want:    []string{"gary", "note: skipping the name gary: bad lot", "larry*", "harry*"},
+		},
+		"a script does not replace a foreign lot with the default name": {
+			lots:    []storedLot{larrysForeign},
+			flags:   []string{"-c", "read"},
+			results: []error{errLot},
+			want:    []string{"larry"},
+			wantErr: errLot,
+		},
+		"reopening a fallback counts as a skip": {
+			lots: []storedLot{harrysFallback},
+			want: []string{"harry*"},
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := unnamedSettings(t, test.lots, test.flags...)
+			var got []string
+			record := func(text string) { got = append(got, text) }
+			results := test.results
+			err := RunUnderFreeName(t.Context(), s, record, func(func(string)) error {
+				attempt := s.Name
+				if s.HasSkippedLot {
+					attempt += "*"
+				}
+				record(attempt)
+				if len(results) == 0 {
+					return nil
+				}
+				result := results[0]
+				results = results[1:]
+				return result
+			})
+			if !slices.Equal(got, test.want) || !errors.Is(err, test.wantErr) {
+				t.Errorf("got %q, %v; want %q, %v", got, err, test.want, test.wantErr)
+			}
+		})
+	}
+}
+
+// TestFreeNameWithUnreachableJoin checks whether a node waits, starts or fails when the --join node is down.
+func TestFreeNameWithUnreachableJoin(t *testing.T) {
+	down := reservedAt(t, "127.0.0.1")
+	_, busy := listenAndLoopback(t, "tcp", "127.0.0.1:0")
+	tests := map[string]struct {
+		lots  []storedLot
+		flags []string
+		want  string // part of the outcome
+	}{
+		"no lot":             {want: "waits"},
+		"larry's lot":        {lots: []storedLot{larrysLot}, want: "waits"},
+		"another lot":        {lots: []storedLot{garysLot}, want: "starts as gary"},
+		"several addresses":  {flags: []string{"--join", reservedAt(t, "127.0.0.1")}, want: "starts as larry"},
+		"a script":           {lots: []storedLot{garysLot}, flags: []string{"-c", "read"}, want: down},
+		"a port in use":      {flags: []string{"--metrics", busy.String()}, want: "already in use"},
+		"an unusable --data": {flags: []string{"--data", os.DevNull}, want: os.DevNull},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := unnamedSettings(t, test.lots, append(test.flags, "--join", down)...)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			outcome := ""
+			note := func(text string) {
+				if strings.Contains(text, "trying again") {
+					outcome = "waits"
+					cancel()
+				}
+			}
+			err := RunUnderFreeName(ctx, s, note, func(func(string)) error {
+				outcome = "starts as " + s.Name
+				return nil
+			})
+			if outcome == "" {
+				outcome = fmt.Sprint("fails: ", err)
+			}
+			if !strings.Contains(outcome, test.want) {
+				t.Errorf("the node %s; want %q", outcome, test.want)
+			}
+		})
+	}
+}
+
+func TestFreeNameTriesAgainAfterWaiting(t *testing.T) {
+	t.Parallel()
+	s := unnamedSettings(t, nil, "--join", reservedAt(t, "127.0.0.1"))
+	dropJoin := func(string) { s.Join = nil } // lets the second attempt through
+	errRan := errors.New("the node ran")
+	err := RunUnderFreeName(t.Context(), s, dropJoin, func(func(string)) error { return errRan })
+	if !errors.Is(err, errRan) || s.Join != nil || s.Name != "larry" {
+		t.Errorf("got %v as %s with --join %v; want larry to run after a note", err, s.Name, s.Join)
+	}
+}
+
+func TestFreeNameStopsWhenCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	isFirst := true
+	err := RunUnderFreeName(ctx, unnamedSettings(t, nil), func(string) {}, func(func(string)) error {
+		if !isFirst {
+			return errors.New("a second attempt")
+		}
+		isFirst = false
+		cancel()
+		return discover.ErrNameTaken
+	})
+	if !errors.Is(err, discover.ErrNameTaken) {
+		t.Errorf("got %v; want the first attempt's error", err)
+	}
+}
+
+type storedLot struct {
+	name, cluster string
+	isFallback    bool
+}
+
+// create writes just enough of a data directory for disk.Lots to list it.
+func (l storedLot) create(t *testing.T, parent string) {
+	t.Helper()
+	dir := filepath.Join(parent, l.name)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{"format": fmt.Sprintf("parking data 1\ncluster %s\nnode %s\nledger crdt\n", l.cluster, l.name)}
+	if l.isFallback {
+		files[fallbackFile] = ""
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// unnamedSettings returns the settings of a node in the cluster "ours" that has no --sname, and these lots in --data.
+func unnamedSettings(t *testing.T, lots []storedLot, args ...string) *settings.Settings {
+	t.Helper()
+	data := t.TempDir()
+	for _, l := range lots {
+		l.create(t, data)
+	}
+	s := &settings.Settings{Sources: settings.Sources{}}
+	s.Env = settings.Env{runtimeDirVariable + "=" + testkit.ShortDir(t)}
+	flags := pflag.NewFlagSet("parking", pflag.ContinueOnError)
+	s.AddNodeFlags(flags)
+	if err := flags.Parse(append([]string{"--cluster", "ours", "--cookie", "secret", "--data", data}, args...)); err != nil {
+		t.Fatal(err)
+	}
+	flags.Visit(func(f *pflag.Flag) { s.Sources[f.Name] = "flag --" + f.Name })
+	if err := s.Check(); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
