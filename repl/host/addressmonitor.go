@@ -31,18 +31,18 @@ const (
 // because a laptop joins another wireless network, or a container moves. A running node cannot announce another
 // address. So the other nodes continue to use the lost address, and list the node as failed.
 type addressMonitor struct {
-	name        string // the node's name
-	ip          netip.Addr
-	hostAddrs   func() ([]net.Addr, error)
-	newAddr     func() netip.Addr                // returns the address that the node would announce after a restart
-	currentAddr func() netip.Addr                // returns an address at which other hosts can reach this host now
-	notice      func(format string, args ...any) // shows a line to the user
-	life        *lifecycle.Lifecycle             // learns of the loss, so that probes, metrics and status agree
-	needsSave   func() bool                      // reports whether a restart of the node could lose vehicles
-	IsService   bool                             // the node has no prompt, and a service manager restarts it
-	log         *slog.Logger
-	isLost      atomic.Bool
-	isReported  bool // the user has seen a notice about the lost address
+	name             string // the node's name
+	ip               netip.Addr
+	hostAddrs        func() ([]net.Addr, error)
+	addrAfterRestart func() netip.Addr                // returns the address that the node would announce after a restart
+	currentAddr      func() netip.Addr                // returns an address at which other hosts can reach this host now
+	notice           func(format string, args ...any) // shows a line to the user
+	life             *lifecycle.Lifecycle             // learns of the loss, so that probes, metrics and status agree
+	needsSave        func() bool                      // reports whether a restart of the node could lose vehicles
+	IsService        bool                             // the node has no prompt, and a service manager restarts it
+	log              *slog.Logger
+	isLost           atomic.Bool
+	isReported       bool // the user has seen a notice about the lost address
 }
 
 // newAddressMonitor returns a monitor of the address that the node announces, and a transport that sends nothing while
@@ -57,15 +57,15 @@ func newAddressMonitor(
 	}
 	announced, _ := netip.AddrFromSlice(ip)
 	m := &addressMonitor{name: name, ip: announced.Unmap(), hostAddrs: net.InterfaceAddrs, log: log}
-	m.newAddr = func() netip.Addr {
+	m.addrAfterRestart = func() netip.Addr {
 		a, _ := listenAddress() // after an error, a is invalid or the loopback address
-		return announcedAddr(a)
+		return advertisedAddr(a)
 	}
 	allAddrs := netip.IPv6Unspecified()
 	if m.ip.Is4() {
 		allAddrs = netip.IPv4Unspecified()
 	}
-	m.currentAddr = func() netip.Addr { return announcedAddr(allAddrs) }
+	m.currentAddr = func() netip.Addr { return advertisedAddr(allAddrs) }
 	return monitoredTransport{t, m}, m, nil
 }
 
@@ -100,7 +100,7 @@ func (m *addressMonitor) run(ctx context.Context) error {
 		case !m.IsService && !m.isReported && missing >= noticeDelay:
 			m.adviseNewAddress()
 		case m.IsService && missing >= addressTimeout:
-			if ip := m.newAddr(); ip.IsValid() && ip != m.ip {
+			if ip := m.addrAfterRestart(); ip.IsValid() && ip != m.ip {
 				return fmt.Errorf("this host lost the address %s, at which other nodes reach this one, %v ago; "+
 					"restart the node to use %s", m.ip, addressTimeout, ip)
 			}
@@ -133,7 +133,7 @@ func (m *addressMonitor) adviseNewAddress() {
 		return
 	}
 	flags := "--sname " + m.name
-	if m.newAddr() != other {
+	if m.addrAfterRestart() != other {
 		flags += " --bind " + other.String()
 	}
 	steps := "type quit, and start this node again as before but with " + flags
@@ -175,9 +175,9 @@ func (m *addressMonitor) problem() string {
 	return fmt.Sprintf("this host has lost the address %s, at which other nodes reach this one; restart the node", m.ip)
 }
 
-// announcedAddr returns the address that a node would announce if it listened at ip. It returns the zero Addr if other
+// advertisedAddr returns the address that a node would announce if it listened at ip. It returns the zero Addr if other
 // hosts can probably not reach that address.
-func announcedAddr(ip netip.Addr) netip.Addr {
+func advertisedAddr(ip netip.Addr) netip.Addr {
 	if a, isGuess := member.AdvertisedAddr(ip); !isGuess && !a.IsLoopback() {
 		return a
 	}

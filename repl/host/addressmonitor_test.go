@@ -44,7 +44,7 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 			}
 			return []net.Addr{&net.IPNet{IP: net.IPv6loopback, Mask: net.CIDRMask(128, 128)}, here}, nil
 		},
-		newAddr: func() netip.Addr { return newAddr(q) },
+		addrAfterRestart: func() netip.Addr { return newAddr(q) },
 		currentAddr: func() netip.Addr {
 			if q.offline.Load() {
 				return netip.Addr{}
@@ -70,8 +70,8 @@ func getsOtherAddress(*movingHost) netip.Addr { return netip.MustParseAddr("10.9
 func TestLostAddress(t *testing.T) {
 	for name, newAddr := range map[string]func(*movingHost) netip.Addr{
 		"a given address":  func(q *movingHost) netip.Addr { return q.ip },
-		"no other address": func(*movingHost) netip.Addr { return announcedAddr(netip.Addr{}) },
-		"no route":         func(*movingHost) netip.Addr { return announcedAddr(netip.MustParseAddr("127.0.0.1")) },
+		"no other address": func(*movingHost) netip.Addr { return advertisedAddr(netip.Addr{}) },
+		"no route":         func(*movingHost) netip.Addr { return advertisedAddr(netip.MustParseAddr("127.0.0.1")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

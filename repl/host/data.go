@@ -50,11 +50,11 @@ func (h *Node) openData() (err error) {
 	h.hadData, h.isDataNew = err == nil, !disk.HasJournal(path)
 	h.hadLot = slices.Contains(storedLots(h.settings), h.settings.Name)
 	h.data, err = disk.OpenDir(path)
-	return h.blameData(err)
+	return h.wrapDataError(err)
 }
 
-// blameData marks an error from opening the node's directory as a refusedLotError, unless the directory is new.
-func (h *Node) blameData(err error) error {
+// wrapDataError marks an error from opening the node's directory as a refusedLotError, unless the directory is new.
+func (h *Node) wrapDataError(err error) error {
 	if err != nil && h.hadData {
 		return refusedLotError{err}
 	}
@@ -71,15 +71,15 @@ func (h *Node) DataLine() string {
 		return fmt.Sprintf("%s has read %s, with %s", h.Name(), h.data, repl.Count(h.Replica.Spaces().Taken, "vehicle"))
 	}
 	line := fmt.Sprintf("%s has created %s, with 0 vehicles", h.Name(), h.data)
-	if names := h.idleDirectories(); len(names) > 0 {
+	if names := h.idleLots(); len(names) > 0 {
 		line += fmt.Sprintf("; the same --data also has the lot of %s, which --sname chooses", abbreviateNames(names))
 	}
 	return line
 }
 
-// idleDirectories returns the names of the other nodes that have a lot beside that of this node, but do not run on this
+// idleLots returns the names of the other nodes that have a lot beside that of this node, but do not run on this
 // host.
-func (h *Node) idleDirectories() []string {
+func (h *Node) idleLots() []string {
 	running, _ := discover.List(h.directory.path) // after an error, the line only has a needless hint
 	return slices.DeleteFunc(storedLots(h.settings), func(name string) bool {
 		return name == h.Name() || slices.ContainsFunc(running, func(n discover.LiveNode) bool { return n.Name == name })

@@ -24,11 +24,11 @@ type directory struct {
 	env                   settings.Env
 	note                  func(text string)
 
-	mu         sync.Mutex
-	ownID      discover.ID
-	accepted   []string             // fingerprints of other cookies that this node accepts
-	notedNodes map[discover.ID]bool // nodes about which Neighbours has already printed a note
-	isDeciding bool                 // if the next call of Neighbours finds nobody, this node begins a lot of its own
+	mu           sync.Mutex
+	ownID        discover.ID
+	accepted     []string             // fingerprints of other cookies that this node accepts
+	notedNodes   map[discover.ID]bool // nodes about which Neighbours has already printed a note
+	mayBootstrap bool                 // if the next call of Neighbours finds nobody, this node begins a lot of its own
 }
 
 // id returns the present ID of this node. Its fingerprint changes with the cookie.
@@ -72,12 +72,12 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 		}
 	}
 	for i, stranger := range strangers {
-		d.noteStranger(stranger, i == 0 && d.isDeciding && len(out) == 0 && err == nil)
+		d.noteForeignNode(stranger, i == 0 && d.mayBootstrap && len(out) == 0 && err == nil)
 	}
-	if d.isDeciding && len(out) == 0 && err == nil {
+	if d.mayBootstrap && len(out) == 0 && err == nil {
 		d.noteUnlisted()
 	}
-	d.isDeciding = false
+	d.mayBootstrap = false
 	return out, err
 }
 
@@ -85,9 +85,9 @@ func neighbourOf(e discover.LiveNode) node.Neighbour {
 	return node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger}
 }
 
-// noteStranger prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its
+// noteForeignNode prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its
 // own beside the stranger, the user has probably forgotten a flag, and changes would go to the wrong lot.
-func (d *directory) noteStranger(stranger discover.ID, beginsOwnLot bool) {
+func (d *directory) noteForeignNode(stranger discover.ID, beginsOwnLot bool) {
 	difference, remedy := "with another cookie", "the same --cookie or --cookie-file"
 	if stranger.Cluster != d.ownID.Cluster {
 		difference = "in the cluster " + stranger.Cluster

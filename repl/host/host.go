@@ -88,7 +88,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	}
 	h := &Node{Program: p, settings: s, fingerprint: keys.Fingerprint(), log: log, Engine: new(repl.Engine)}
 	h.directory = &directory{Reservation: reservation, path: dir, ownID: id, notedNodes: map[discover.ID]bool{}, note: note}
-	h.directory.env, h.directory.isDeciding = s.Env, s.JoinLocal && len(s.Join) == 0
+	h.directory.env, h.directory.mayBootstrap = s.Env, s.JoinLocal && len(s.Join) == 0
 	var network member.Transport
 	defer func() {
 		if err != nil && network != nil {
@@ -135,7 +135,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	}
 	cfg.Exec, cfg.Page = repl.ExecForPage(h.Engine.Exec, p.Die), func() string { return h.pageAddress }
 	if h.Node, err = node.New(cfg); err != nil {
-		return nil, h.blameData(err)
+		return nil, h.wrapDataError(err)
 	}
 	if s.Scripted() && !s.IsSet("bind") {
 		// If the --join node is down on this machine, the script has just taken its port, and would run on an empty lot.
@@ -148,7 +148,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if err = h.listenPage(ctx); err != nil {
 		return nil, err
 	}
-	if err = h.listenWeb(note); err != nil {
+	if err = h.listenMetrics(note); err != nil {
 		return nil, err
 	}
 	if h.socket, err = attach.Listen(reservation.Socket()); err != nil {

@@ -82,9 +82,9 @@ const connectTimeout = 3 * time.Second
 // ConnectHere returns a function that connects the prompt of the node own to the other nodes of its lot on this host.
 func ConnectHere(env settings.Env, own discover.LiveNode) repl.Connector {
 	return func(ctx context.Context, name string) (repl.Session, func(), error) {
-		client, err := dialMate(ctx, env, own, name)
+		client, err := dialPeer(ctx, env, own, name)
 		if errors.Is(err, fs.ErrNotExist) { // a rotation has just moved the socket
-			client, err = dialMate(ctx, env, own, name)
+			client, err = dialPeer(ctx, env, own, name)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -93,8 +93,8 @@ func ConnectHere(env settings.Env, own discover.LiveNode) repl.Connector {
 	}
 }
 
-// dialMate connects to the named node of own's lot. It works even if own is paused.
-func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name string) (*attach.Client, error) {
+// dialPeer connects to the named node of own's lot. It works even if own is paused.
+func dialPeer(ctx context.Context, env settings.Env, own discover.LiveNode, name string) (*attach.Client, error) {
 	all, err := RunningNodes(env)
 	if err != nil {
 		return nil, err
@@ -105,11 +105,11 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 		own.IsApart, own.Socket = true, "" // nodes that have started since its files were removed could not find it
 	}
 	isNamed := func(e discover.LiveNode) bool { return e.Name == name }
-	mates := filter(all, func(e discover.LiveNode) bool { return isNamed(e) && sharesCookie(all, e, own) })
-	if same := filter(mates, func(e discover.LiveNode) bool { return e.Fingerprint == own.Fingerprint }); len(same) > 0 {
-		mates = same // the others were left behind by a rotation
+	peers := filter(all, func(e discover.LiveNode) bool { return isNamed(e) && sharesCookie(all, e, own) })
+	if same := filter(peers, func(e discover.LiveNode) bool { return e.Fingerprint == own.Fingerprint }); len(same) > 0 {
+		peers = same // the others were left behind by a rotation
 	}
-	for _, e := range mates {
+	for _, e := range peers {
 		client, err := dialReady(ctx, e, connectTimeout)
 		if err != nil || isJoined(ctx, e, own) {
 			return client, err
@@ -117,7 +117,7 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 		client.Close()
 	}
 	stranger := "the " + name + " on this computer is not a member of this lot; type the command at the prompt of the " + name + " you mean"
-	if len(mates) > 0 {
+	if len(peers) > 0 {
 		return nil, lot.Refuse(lot.Unreachable, "%s", stranger)
 	}
 	if why := explainUnlisted(env, discover.ID{Name: name, Cluster: own.Cluster, Fingerprint: own.Fingerprint}); why != "" {

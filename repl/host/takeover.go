@@ -175,7 +175,7 @@ func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	}
 }
 
-// serve serves a page until ctx ends, and keeps its record. It also ends if keepRecord does.
+// serve serves a page until ctx ends, and keeps its record. It also ends if maintainRecord does.
 func (k *pageKeeper) serve(ctx context.Context, p *PageServer, isStandIn bool) error {
 	ctx, stop := context.WithCancel(ctx)
 	var keeping sync.WaitGroup
@@ -183,14 +183,14 @@ func (k *pageKeeper) serve(ctx context.Context, p *PageServer, isStandIn bool) e
 	defer stop()
 	keeping.Go(func() {
 		defer stop()
-		k.keepRecord(ctx, p, isStandIn)
+		k.maintainRecord(ctx, p, isStandIn)
 	})
 	return p.Serve(ctx)
 }
 
-// keepRecord keeps the record of a page while browsers show the page, until ctx ends. The record of a stand-in ends
+// maintainRecord keeps the record of a page while browsers show the page, until ctx ends. The record of a stand-in ends
 // earlier if no browser shows the page any more, or if a new node has removed the record because it needs the port.
-func (k *pageKeeper) keepRecord(ctx context.Context, p *PageServer, isStandIn bool) {
+func (k *pageKeeper) maintainRecord(ctx context.Context, p *PageServer, isStandIn bool) {
 	r := pageRecord{Port: netip.MustParseAddrPort(p.Listener.Addr().String()), Key: p.Key(), IsStandIn: isStandIn}
 	path := k.path(r.Port)
 	for ctx.Err() == nil {

@@ -80,8 +80,8 @@ func whereLooked(env settings.Env) string {
 // noteUnlisted warns a node that is opening a new lot if its user probably meant to join a node that it can't see. The
 // caller must hold d.mu.
 func (d *directory) noteUnlisted() {
-	anyMate := discover.ID{Cluster: d.ownID.Cluster, Fingerprint: d.ownID.Fingerprint}
-	if why := explainUnlisted(d.env, anyMate); why != "" {
+	anyPeer := discover.ID{Cluster: d.ownID.Cluster, Fingerprint: d.ownID.Fingerprint}
+	if why := explainUnlisted(d.env, anyPeer); why != "" {
 		d.note("note: this node found nobody to join: " + cmp.Or(explainUnlisted(d.env, d.ownID), why)) // a namesake matters most
 	}
 }

@@ -29,10 +29,10 @@ type webServer struct {
 	handler  http.Handler
 }
 
-// listenWeb listens at the address of --metrics for health probes and for programs that read the metrics. It does
+// listenMetrics listens at the address of --metrics for health probes and for programs that read the metrics. It does
 // nothing if --metrics is off. If it cannot use the default address, it only prints a note, because another node of
 // this host may serve its metrics there.
-func (h *Node) listenWeb(note func(string)) error {
+func (h *Node) listenMetrics(note func(string)) error {
 	s := h.settings
 	if s.Metrics == settings.ListenerOff {
 		return nil
@@ -49,7 +49,7 @@ func (h *Node) listenWeb(note func(string)) error {
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	h.Web = &webServer{l, h.webPages(metrics.Handler())}
+	h.Web = &webServer{l, h.monitoringHandler(metrics.Handler())}
 	return nil
 }
 
@@ -106,8 +106,8 @@ func canBind(at netip.AddrPort, reuseAddr int) bool {
 	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, reuseAddr) == nil && syscall.Bind(fd, address) == nil
 }
 
-// webPages returns the handler for metrics, health probes and profiles. The page / lists the other pages.
-func (h *Node) webPages(metrics http.Handler) http.Handler {
+// monitoringHandler returns the handler for metrics, health probes and profiles. The page / lists the other pages.
+func (h *Node) monitoringHandler(metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	var list strings.Builder
 	page := func(path, help string, handler http.Handler) {
