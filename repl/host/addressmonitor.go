@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -16,9 +15,7 @@ import (
 	"parking/node"
 	"parking/node/core/lifecycle"
 	"parking/node/core/wait"
-	"parking/node/discover/dns"
 	"parking/node/member"
-	"parking/repl/settings"
 )
 
 const (
@@ -206,53 +203,4 @@ func (t monitoredTransport) DialAddressTimeout(to member.Address, timeout time.D
 		return nil, os.NewSyscallError("connect from "+t.address.ip.String(), syscall.EADDRNOTAVAIL)
 	}
 	return t.Transport.DialAddressTimeout(to, timeout)
-}
-
-// listenAddress returns the address that the user has set, or else an address at which other nodes can reach this
-// host. It parses --bind again, because the address of an interface can change.
-func listenAddress(ctx context.Context, s settings.Settings, local *directory) (netip.Addr, error) {
-	if err := cmp.Or(s.ParseBind(), s.ParsePodIP()); err != nil || s.IsAddressSet() {
-		return s.Addr, err
-	}
-	return addressReachableFrom(peerAddrs(ctx, &s, local), member.SourceAddr), nil
-}
-
-// peerAddrs returns the IP addresses of the nodes that this node will join. It ignores errors, because the node repeats
-// the search after its start and reports errors then.
-func peerAddrs(ctx context.Context, s *settings.Settings, local *directory) (addrs []netip.Addr) {
-	peers := slices.Clone(s.Join)
-	if s.JoinLocal {
-		neighbours, _ := local.Neighbours()
-		for _, n := range neighbours {
-			peers = append(peers, n.Addr)
-		}
-	}
-	if s.Seeds != nil {
-		seeds, _ := s.Seeds.Seeds(ctx)
-		peers = append(peers, seeds...)
-	}
-	for _, p := range peers {
-		host, _, _ := net.SplitHostPort(p)
-		found, _ := dns.Lookup(ctx, host) // if host is an IP address, Lookup returns it unchanged
-		addrs = append(addrs, found...)
-	}
-	return addrs
-}
-
-// addressReachableFrom returns the address at which the peers can reach this host. If all peers are on this host, the
-// result is the loopback address. Otherwise it is the local address of the route to a peer, which the function source
-// finds.
-func addressReachableFrom(peers []netip.Addr, source func(to netip.Addr) (netip.Addr, error)) netip.Addr {
-	for _, p := range peers {
-		if p.IsLoopback() || p.IsUnspecified() || settings.IsLinkLocal(p) {
-			continue
-		}
-		if a, err := source(p); err == nil {
-			return a
-		}
-	}
-	if len(peers) > 0 && peers[0] == netip.IPv6Loopback() {
-		return peers[0]
-	}
-	return settings.Loopback
 }

@@ -166,32 +166,6 @@ func (h *Node) release() error {
 	return h.directory.Release()
 }
 
-// listenForNodes listens for other nodes. If the user has not chosen a port, it tries NetworkPort, then lastPort, and
-// then any free port. It omits NetworkPort if only this host can reach the node. lastPort is the port of this node's
-// previous process, so the other nodes find the node there again.
-func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t member.Transport, err error) {
-	ports := []int{s.Port}
-	if s.Port == 0 {
-		ports = []int{lastPort, 0}
-		if !s.Addr.IsLoopback() {
-			ports = []int{settings.NetworkPort, lastPort, 0}
-		}
-	}
-	for _, port := range ports {
-		if t, err = member.Listen(s.Addr.AsSlice(), port, log); err == nil {
-			break
-		}
-	}
-	switch {
-	case errors.Is(err, member.ErrPortTaken):
-		return nil, fmt.Errorf("%s is already in use; choose another port for --bind, or omit the port to get a free one",
-			netip.AddrPortFrom(s.Addr, uint16(s.Port)))
-	case err != nil:
-		return nil, fmt.Errorf("cannot listen on %s: %w; pass one of this machine's addresses to --bind", s.Addr, err)
-	}
-	return t, nil
-}
-
 // lockShared creates a directory if necessary, and holds a shared lock on it until the caller closes the result. The
 // lock keeps systemd-tmpfiles from deleting files that look old because nodes write them through mapped memory.
 func lockShared(dir string) (io.Closer, error) {
@@ -261,32 +235,4 @@ func LimitCores(s *settings.Settings) {
 	if s.Profile == string(node.Laptop) && s.Get("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(max(1, runtime.GOMAXPROCS(0)/3))
 	}
-}
-
-// A Program gives a node the version of this program, and a function that ends its process.
-type Program struct {
-	Version string
-	Die     func(why string) // ends this process at once, as kill -9 does, but first prints why if it is not empty
-}
-
-// Line returns a line such as "parking 1.2.3 (0588681abcde) go1.26 linux/amd64".
-func (p Program) Line() string {
-	return fmt.Sprintf("parking %s %s %s/%s", p.VersionAndCommit(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
-}
-
-// VersionAndCommit returns "1.2.3 (0588681abcde)", or only "1.2.3" if the build did not record the commit.
-func (p Program) VersionAndCommit() string {
-	build := make(map[string]string)
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			build[s.Key] = s.Value
-		}
-	}
-	switch {
-	case build["vcs.revision"] == "":
-		return p.Version
-	case build["vcs.modified"] == "true":
-		return fmt.Sprintf("%s (%.12s+changes)", p.Version, build["vcs.revision"])
-	}
-	return fmt.Sprintf("%s (%.12s)", p.Version, build["vcs.revision"])
 }

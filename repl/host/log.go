@@ -2,23 +2,15 @@ package host
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
-	"golang.org/x/term"
 
 	"parking/node"
 	"parking/node/core/wait"
 	"parking/repl"
-	"parking/repl/console"
 	"parking/repl/settings"
 )
 
@@ -142,60 +134,5 @@ func (b *logBuffer) Close() {
 	select {
 	case <-b.done:
 	case <-time.After(200 * time.Millisecond):
-	}
-}
-
-// StreamEvents prints all events of a node until ctx ends. It returns nil if the node has left the cluster in good
-// order, or if nobody reads the output any more.
-func StreamEvents(ctx context.Context, t settings.TerminalFlags, name, cluster string) error {
-	isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
-	opt, err := t.RenderOptions(isTerminal)
-	if err != nil {
-		return err
-	}
-	opt.Events = repl.AllEvents
-	client, e, err := DialNode(ctx, t.Env, name, cluster, 0)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	if isTerminal {
-		fmt.Fprintf(os.Stderr, "showing %s's events; press Ctrl-C to stop\n", e.Name)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go func() {
-		if awaitReaderGone(os.Stdout) {
-			cancel(unix.EPIPE)
-		}
-	}()
-	err = client.Watch(ctx, opt)(func(line string) {
-		if _, err := fmt.Println(line); err != nil {
-			cancel(fmt.Errorf("cannot print events: %w", err))
-		}
-	})
-	switch err = cmp.Or(context.Cause(ctx), err); {
-	case errors.Is(err, unix.EPIPE), errors.Is(err, repl.ErrLeaving):
-		return nil
-	case errors.Is(err, repl.ErrGone):
-		return console.GoneError(e.Name)
-	}
-	return err
-}
-
-// awaitReaderGone waits until nobody can read f any more, because the other end of a pipe or the window of a terminal
-// was closed. Without this function, StreamEvents would notice a closed pipe only when it prints the next event.
-// awaitReaderGone returns false if the system cannot report that the reader is gone.
-func awaitReaderGone(f *os.File) bool {
-	for {
-		fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLHUP}} // without POLLHUP, macOS reports nothing
-		_, err := unix.Poll(fds, -1)
-		switch {
-		case errors.Is(err, unix.EINTR):
-		case err != nil:
-			return false
-		default:
-			return fds[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
-		}
 	}
 }

@@ -7,11 +7,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"parking/node/lab/telemetry"
@@ -51,59 +49,6 @@ func (h *Node) listenMetrics(note func(string)) error {
 	}
 	h.Web = &webServer{l, h.monitoringHandler(metrics.Handler())}
 	return nil
-}
-
-// errInUse is a part of the error of listenAt if another listener has the port.
-var errInUse = errors.New("already in use")
-
-// listenAt listens at an address that the user can set by a flag.
-func listenAt(flag string, at netip.AddrPort) (net.Listener, error) {
-	l, err := listenTCP(at)
-	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("%s is %w; choose another port, or pass --%s off", at, errInUse, flag)
-	case err != nil:
-		return nil, fmt.Errorf("cannot listen on %s: %w; use one of this machine's addresses, or pass --%s off", at, err, flag)
-	}
-	return l, nil
-}
-
-// listenTCP is like net.Listen, but never takes connections away from another listener. Go sets SO_REUSEADDR so that
-// connections in TIME_WAIT don't block a port. On macOS, that also lets 127.0.0.1:P shadow 0.0.0.0:P and [::]:P.
-func listenTCP(at netip.AddrPort) (net.Listener, error) {
-	if wouldShadow(at, canBind) {
-		return nil, syscall.EADDRINUSE
-	}
-	return net.Listen("tcp", at.String())
-}
-
-// wouldShadow reports whether the kernel would let us bind an address at which another listener answers. It only dials
-// if the bind depends on SO_REUSEADDR, because some programs exit after one connection, and WSL may not refuse the dial.
-func wouldShadow(at netip.AddrPort, canBind func(at netip.AddrPort, reuseAddr int) bool) bool {
-	if canBind(at, 0) || !canBind(at, 1) {
-		return false
-	}
-	conn, err := net.DialTimeout("tcp", at.String(), 250*time.Millisecond)
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err == nil
-}
-
-// canBind tries to bind a socket with this value of SO_REUSEADDR. The socket never listens, so it takes no connections.
-func canBind(at netip.AddrPort, reuseAddr int) bool {
-	family, address := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())})
-	if ip := at.Addr().Unmap(); ip.Is4() {
-		family, address = syscall.AF_INET, &syscall.SockaddrInet4{Addr: ip.As4(), Port: int(at.Port())}
-	}
-	syscall.ForkLock.RLock() // a child process must not inherit the socket
-	defer syscall.ForkLock.RUnlock()
-	fd, err := syscall.Socket(family, syscall.SOCK_STREAM, 0)
-	if err != nil {
-		return false
-	}
-	defer syscall.Close(fd)
-	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, reuseAddr) == nil && syscall.Bind(fd, address) == nil
 }
 
 // monitoringHandler returns the handler for metrics, health probes and profiles. The page / lists the other pages.

@@ -1,0 +1,100 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"parking/node"
+	"parking/node/discover"
+	"parking/repl/settings"
+)
+
+// The type directory finds the other nodes of this cluster on this host. It implements node.Directory.
+type directory struct {
+	*discover.Reservation // reserves this node's name
+	path                  string
+	env                   settings.Env
+	note                  func(text string)
+
+	mu           sync.Mutex
+	ownID        discover.ID
+	accepted     []string             // fingerprints of other cookies that this node accepts
+	notedNodes   map[discover.ID]bool // nodes about which Neighbours has already printed a note
+	mayBootstrap bool                 // if the next call of Neighbours finds nobody, this node begins a lot of its own
+}
+
+// id returns the present ID of this node. Its fingerprint changes with the cookie.
+func (d *directory) id() discover.ID {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.ownID
+}
+
+// Accept implements node.Directory. It also shows the other nodes of this host which cookie this node uses now, and
+// which cookies are retired.
+func (d *directory) Accept(fingerprints, retired []string) error {
+	d.Describe(func(e *discover.LiveNode) { e.Second = strings.Join(fingerprints[1:], "") })
+	err := d.ChangeCookie(fingerprints[0], retired)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ownID.Fingerprint, d.accepted = fingerprints[0], fingerprints[1:]
+	return err
+}
+
+// Neighbours implements node.Directory. It prints a note about each node that belongs to another cluster or has another
+// cookie. It returns an error if the other nodes of the cluster have a new cookie and this node still has the old
+// cookie.
+func (d *directory) Neighbours() (out []node.Neighbour, err error) {
+	entries, err := discover.List(d.path)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var strangers []discover.ID
+	for _, e := range entries {
+		inCluster := e.Cluster == d.ownID.Cluster
+		switch {
+		case e.ID == d.ownID:
+		case inCluster && (e.Fingerprint == d.ownID.Fingerprint || slices.Contains(d.accepted, e.Fingerprint)):
+			out = append(out, neighbourOf(e))
+		case inCluster && slices.Contains(e.Retired, d.ownID.Fingerprint):
+			err = cmp.Or(err, fmt.Errorf("the cookie of the cluster %s, to which %s on this host belongs, was rotated, "+
+				"and this node has the old one; give it the new one: in its cookie file, or by --cookie", e.Cluster, e.Name))
+		case !d.notedNodes[e.ID]:
+			d.notedNodes[e.ID] = true
+			strangers = append(strangers, e.ID)
+		}
+	}
+	for i, stranger := range strangers {
+		d.noteForeignNode(stranger, i == 0 && d.mayBootstrap && len(out) == 0 && err == nil)
+	}
+	if d.mayBootstrap && len(out) == 0 && err == nil {
+		d.noteUnlisted()
+	}
+	d.mayBootstrap = false
+	return out, err
+}
+
+func neighbourOf(e discover.LiveNode) node.Neighbour {
+	return node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger}
+}
+
+// noteForeignNode prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its
+// own beside the stranger, the user has probably forgotten a flag, and changes would go to the wrong lot.
+func (d *directory) noteForeignNode(stranger discover.ID, beginsOwnLot bool) {
+	difference, remedy := "with another cookie", "the same --cookie or --cookie-file"
+	if stranger.Cluster != d.ownID.Cluster {
+		difference = "in the cluster " + stranger.Cluster
+		if flag := "--cluster " + stranger.Cluster; stranger.Fingerprint == d.ownID.Fingerprint {
+			remedy = flag
+		} else {
+			remedy = flag + " and " + remedy
+		}
+	}
+	text := fmt.Sprintf("note: %s runs on this host %s; left alone", stranger.Name, difference)
+	if beginsOwnLot {
+		text += fmt.Sprintf(", so %s has a lot of its own; to join %s, start %[1]s with %[3]s", d.ownID.Name, stranger.Name, remedy)
+	}
+	d.note(text)
+}
