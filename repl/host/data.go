@@ -1,12 +1,12 @@
 package host
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"parking/lot"
 	"parking/node/discover"
 	"parking/node/disk"
 	"parking/repl"
@@ -18,13 +18,21 @@ type refusedLotError struct{ error }
 
 func (e refusedLotError) Unwrap() error { return e.error }
 
+func isRefusedLot(err error) bool {
+	_, ok := errors.AsType[refusedLotError](err)
+	return ok
+}
+
 // mayStartOver reports whether a node that can't open the lot of s.Name may start a new one under another name. A damaged
 // or locked lot is probably the one that the user means, and an empty one would hide the problem. A script also fails
 // for the default name, because nobody may be reading its notes.
 func mayStartOver(s *settings.Settings) bool {
 	parent, _ := s.Expand(s.Data)
 	isForeign := slices.Contains(disk.ForeignLots(parent, s.Cluster, s.Ledger), s.Name)
-	return isForeign && (s.Interactive() || s.Name != lot.FreeName(nil))
+	if !isForeign {
+		return false
+	}
+	return s.Interactive() || !isDefaultName(s.Name)
 }
 
 // checkData returns an error if the node has no directory in --data, and could not create one.

@@ -27,70 +27,106 @@ import (
 	"parking/repl/settings"
 )
 
-// joinInterval is the interval at which a node without a name tries to reach the node in --join.
+// joinInterval is the delay between an unnamed node's attempts to reach the --join node.
 const joinInterval = 2 * time.Second
 
-// RunUnderFreeName sets s.Name to the name that [join.Newcomer] chooses, and calls run, which runs the node. It chooses
-// again if another node was faster, if the node refuses the lot stored under that name, or if it must wait for the node in
-// --join. run gets a note that skips repeats.
+// RunUnderFreeName runs a node that was started without --sname. It sets s.Name to the name that [join.Newcomer] picks,
+// and calls run. If the node fails to start, the cause decides what happens next:
+//
+//	cause                                  action
+//	a member has the name                  retry without that name or any other member's
+//	a local node has the name              retry without that name
+//	the name's stored lot can't be opened  retry without that name, and print a note
+//	the --join node is unreachable         retry after joinInterval, unless this is a script
+//	anything else, or ctx is done          return the error
+//
+// After skipping a stored lot, the node may open another or join a cluster. It may start an empty lot only if
+// mayStartOver allowed that for every lot it skipped. Otherwise it fails with the last skipped lot's error.
+//
+// The note function passed to run drops duplicates, so that retries don't repeat themselves.
 func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(string), run func(note func(string)) error) error {
-	var noted sync.Map
-	noteOnce := func(text string) {
-		if _, isRepeat := noted.LoadOrStore(text, true); !isRepeat {
-			note(text)
-		}
-	}
-	var ifNoLot error
-	var skipped string
-	for taken := []string(nil); ; {
-		var err error
+	search := &nameSearch{settings: s, note: withoutRepeats(note)}
+	for {
+		// Choose in the background, so that Ctrl-C works even if the --data disk hangs.
 		chosen := make(chan error, 1)
-		go func() { chosen <- chooseName(ctx, s, taken, ifNoLot, noteOnce) }()
+		go func() { chosen <- search.chooseName(ctx) }()
+		var err error
 		select {
 		case err = <-chosen:
-		case <-ctx.Done(): // the disk of --data may hang
+		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if _, hasNoLot := errors.AsType[refusedLotError](err); hasNoLot {
+		if isRefusedLot(err) { // this is search.lotErr: only an empty lot is left
 			return err
 		}
-		if skipped != "" {
-			noteOnce(skipped)
+
+		if search.skipNote != "" {
+			search.note(search.skipNote)
 		}
 		if err == nil {
-			s.HasSkippedLot = skipped != "" || isFallback(s, s.Name) && slices.Contains(preferredLots(s), s.Name)
-			err = run(noteOnce)
+			s.HasSkippedLot = search.hasSkippedLot()
+			err = run(search.note)
 		}
-		refusal, isTaken := errors.AsType[*node.NameTakenError](err)
-		unreachable, isUnreachable := errors.AsType[*node.UnreachableError](err)
-		_, isLotRefused := errors.AsType[refusedLotError](err)
-		switch {
-		case ctx.Err() != nil:
-			return err
-		case isLotRefused:
-			skipped = "note: skipping the name " + s.Name + ": " + repl.Plain(err)
-			if ifNoLot != nil || !mayStartOver(s) {
-				ifNoLot = err
-			}
-			taken = append(taken, s.Name)
-		case isTaken:
-			taken = append(append(taken, s.Name), refusal.Members...)
-		case errors.Is(err, discover.ErrNameTaken): // a node of this host has the name
-			taken = append(taken, s.Name)
-		case isUnreachable && !s.Scripted():
-			noteOnce("note: " + repl.Plain(unreachable) + "; trying again (press Ctrl-C to cancel)")
-			if !wait.For(ctx, joinInterval) {
-				return err
-			}
-		default:
+		shouldRetry := search.prepareRetry(ctx, err)
+		if !shouldRetry {
 			return err
 		}
 	}
 }
 
-// chooseName tells a join.Newcomer what this host knows, and sets s.Name. It leaves mistakes in the settings to New,
-// unless the node has to wait for --join first. If the node has no lot to open or join, it returns ifNoLot.
-func chooseName(ctx context.Context, s *settings.Settings, taken []string, ifNoLot error, note func(string)) error {
+// A nameSearch holds what RunUnderFreeName has learned from its attempts so far.
+type nameSearch struct {
+	settings *settings.Settings
+	note     func(string)
+
+	excluded []string // names not to try again
+	skipNote string   // reports the last skipped lot; not printed if lotErr is about to say the same
+	lotErr   error    // if set, the search fails with this error rather than start an empty lot
+}
+
+// prepareRetry applies the table in [RunUnderFreeName] to an attempt's result, and reports whether to try again.
+func (ns *nameSearch) prepareRetry(ctx context.Context, err error) bool {
+	s := ns.settings
+	refusal, isTakenByMember := errors.AsType[*node.NameTakenError](err)
+	unreachable, isUnreachable := errors.AsType[*node.UnreachableError](err)
+	switch {
+	case ctx.Err() != nil:
+		return false
+	case isRefusedLot(err):
+		ns.skipNote = "note: skipping the name " + s.Name + ": " + repl.Plain(err)
+		if ns.lotErr != nil || !mayStartOver(s) {
+			ns.lotErr = err
+		}
+		ns.excluded = append(ns.excluded, s.Name)
+		return true
+	case isTakenByMember:
+		ns.excluded = append(ns.excluded, s.Name)
+		ns.excluded = append(ns.excluded, refusal.Members...)
+		return true
+	case errors.Is(err, discover.ErrNameTaken):
+		ns.excluded = append(ns.excluded, s.Name)
+		return true
+	case isUnreachable && !s.Scripted():
+		ns.note("note: " + repl.Plain(unreachable) + "; trying again (press Ctrl-C to cancel)")
+		return wait.For(ctx, joinInterval)
+	default:
+		return false
+	}
+}
+
+// hasSkippedLot reports whether the chosen name results from skipping a stored lot, on this start or an earlier one.
+func (ns *nameSearch) hasSkippedLot() bool {
+	if ns.skipNote != "" {
+		return true
+	}
+	s := ns.settings
+	return isFallback(s, s.Name) && slices.Contains(preferredLots(s), s.Name)
+}
+
+// chooseName gives a [join.Newcomer] everything that this host knows, and stores its choice in the settings. It returns
+// nil if the node should try to start under that name.
+func (ns *nameSearch) chooseName(ctx context.Context) error {
+	s := ns.settings
 	dir, _, err := s.RuntimeDir()
 	if err != nil {
 		return err
@@ -103,53 +139,85 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, ifNoL
 		RuntimeDir: dir,
 		IsLocal:    join.IsLocal,
 		Stored:     preferredLots(s),
-		Taken:      slices.Clone(taken),
+		Taken:      slices.Clone(ns.excluded),
 	}
 	if s.Seeds != nil {
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}
 	running, dirErr := discover.List(dir)
-	var keys *cookie.Keys
 	unlisted := discover.Unregistered(dir, discover.ID{})
-	if len(n.Join)+len(n.Found)+len(running)+len(unlisted) > 0 { // the first node saves the time for Argon2
-		if _, keys, err = openCookie(s, note); err != nil {
+
+	// Deriving the keys with Argon2 is slow, so skip it if there is no other node to ask or compare cookies with.
+	var cluster discover.ID
+	isAlone := len(n.Join)+len(n.Found)+len(running)+len(unlisted) == 0
+	if !isAlone {
+		_, keys, err := openCookie(s, ns.note)
+		if err != nil {
 			return err
 		}
-		n.Taken = append(n.Taken, discover.Unregistered(dir, discover.ID{Cluster: s.Cluster, Fingerprint: keys.Fingerprint()})...)
-	}
-	n.Certify = func(h lot.Host) (peer.Credentials, error) {
-		return cookie.NewRing(keys, cookie.Identity{Cluster: s.Cluster, Name: h.Node, Incarnation: h.Incarnation}, cryptorand.Reader)
+		cluster = discover.ID{Cluster: s.Cluster, Fingerprint: keys.Fingerprint()}
+		n.Certify = func(h lot.Host) (peer.Credentials, error) {
+			identity := cookie.Identity{Cluster: s.Cluster, Name: h.Node, Incarnation: h.Incarnation}
+			return cookie.NewRing(keys, identity, cryptorand.Reader)
+		}
+		n.Taken = append(n.Taken, discover.Unregistered(dir, cluster)...)
 	}
 	for _, e := range running {
-		if e.Cluster == s.Cluster && e.Fingerprint == keys.Fingerprint() {
-			if n.Taken = append(n.Taken, e.Name); s.JoinLocal {
-				n.Found = append(n.Found, e.Addr)
-			}
+		if !isSameCluster(e.ID, cluster) {
+			continue
+		}
+		n.Taken = append(n.Taken, e.Name)
+		if s.JoinLocal {
+			n.Found = append(n.Found, e.Addr)
 		}
 	}
-	histories, _ := history.NewDir(filepath.Join(dir, discover.HistoryDir), s.Cluster).Stored()
+	n.Ended = exitedProcesses(dir, s.Cluster)
+	n.Listen = func() (member.Transport, error) { return listenAsNewcomer(ctx, *s, n.Found) }
+
+	s.Name, err = n.ChooseName(ctx)
+	wouldStartEmpty := len(n.Join)+len(n.Found) == 0 && !slices.Contains(n.Stored, s.Name)
+	_, isUnreachable := errors.AsType[*node.UnreachableError](err)
+	switch {
+	case err == nil && wouldStartEmpty:
+		return ns.lotErr
+	case isUnreachable && mustJoin(s):
+		// New normally reports bad settings, but the user shouldn't have to wait for the --join node to hear of them.
+		pages := &pageKeeper{dir: dir, id: func() discover.ID { return cluster }}
+		return cmp.Or(dirErr, checkData(s), checkWebPorts(s, pages), err)
+	case isUnreachable:
+		return nil
+	default:
+		return err
+	}
+}
+
+// exitedProcesses returns the cluster's processes that have run on this host and exited, according to their histories.
+func exitedProcesses(runtimeDir, cluster string) (exited []lot.Host) {
+	histories, _ := history.NewDir(filepath.Join(runtimeDir, discover.HistoryDir), cluster).Stored()
 	for _, h := range histories {
 		if !h.Alive {
-			n.Ended = append(n.Ended, h.Host)
+			exited = append(exited, h.Host)
 		}
 	}
-	n.Listen = func() (member.Transport, error) { return listenAsNewcomer(ctx, *s, n.Found) }
-	s.Name, err = n.ChooseName(ctx)
-	if err == nil && len(n.Join)+len(n.Found) == 0 && !slices.Contains(n.Stored, s.Name) {
-		return ifNoLot
+	return exited
+}
+
+// withoutRepeats wraps note so that it gets each text only once, even from concurrent callers.
+func withoutRepeats(note func(string)) func(string) {
+	var seen sync.Map
+	return func(text string) {
+		_, isRepeat := seen.LoadOrStore(text, true)
+		if !isRepeat {
+			note(text)
+		}
 	}
-	if _, isUnreachable := errors.AsType[*node.UnreachableError](err); !isUnreachable {
-		return err
-	} else if !mustJoin(s) {
-		return nil
-	}
-	id := func() discover.ID { return discover.ID{Cluster: s.Cluster, Fingerprint: keys.Fingerprint()} }
-	return cmp.Or(dirErr, checkData(s), checkWebPorts(s, &pageKeeper{dir: dir, id: id}), err)
 }
 
 // listenAsNewcomer listens where the node will, given the addresses of the nodes that it has found without --join.
 func listenAsNewcomer(ctx context.Context, s settings.Settings, found []string) (_ member.Transport, err error) {
-	s.Join, s.JoinLocal, s.Seeds = slices.Concat(s.Join, found), false, nil
+	s.Join = slices.Concat(s.Join, found)
+	s.JoinLocal = false
+	s.Seeds = nil
 	if s.Addr, err = listenAddress(ctx, s, nil); err != nil {
 		return nil, err
 	}
@@ -158,12 +226,21 @@ func listenAsNewcomer(ctx context.Context, s settings.Settings, found []string) 
 
 // checkWebPorts returns an error if the node could not listen at the addresses that the user has given in --ui and --metrics.
 func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
-	for i, at := range []netip.AddrPort{s.UIAddr, s.MetricsAddr} {
-		flag := []string{"ui", "metrics"}[i]
-		if !s.IsSet(flag) || !at.IsValid() || len(overlapping(pages.records(), at)) > 0 { // a stand-in gives its port back
+	ports := []struct {
+		flag string
+		addr netip.AddrPort
+	}{
+		{"ui", s.UIAddr},
+		{"metrics", s.MetricsAddr},
+	}
+	for _, p := range ports {
+		if !s.IsSet(p.flag) || !p.addr.IsValid() {
 			continue
 		}
-		l, err := listenAt(flag, at)
+		if len(overlapping(pages.records(), p.addr)) > 0 { // a stand-in gives its port back
+			continue
+		}
+		l, err := listenAt(p.flag, p.addr)
 		if err != nil {
 			return err
 		}
@@ -175,8 +252,17 @@ func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
 // mustJoin reports whether the node starts only if the nodes in --join answer. A node that has the name of its lot need
 // not wait, unless that is larry, which the node in --join probably has.
 func mustJoin(s *settings.Settings) bool {
-	return s.Scripted() || s.AwaitsJoin() && (s.Name == lot.FreeName(nil) || !slices.Contains(storedLots(s), s.Name))
+	if s.Scripted() {
+		return true
+	}
+	if !s.AwaitsJoin() {
+		return false
+	}
+	return isDefaultName(s.Name) || !slices.Contains(storedLots(s), s.Name)
 }
+
+// isDefaultName reports whether name is larry, the name that a cluster's first node picks.
+func isDefaultName(name string) bool { return name == lot.FreeName(nil) }
 
 type tcpDialer struct{}
 

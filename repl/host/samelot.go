@@ -18,6 +18,11 @@ import (
 // Several lots can share a runtime directory, a cluster name and even the names of their nodes. The cookie tells them
 // apart. A list of members alone would not do, because a node that starts behind a partition is on nobody's list.
 
+// isSameCluster reports whether a and b have the same cluster name and the same current cookie.
+func isSameCluster(a, b discover.ID) bool {
+	return a.Cluster == b.Cluster && a.Fingerprint == b.Fingerprint
+}
+
 // sharesCookie reports whether a and b are in one cluster, and one of them uses a cookie that the other knows. The other
 // cookie of an unfinished rotation counts, and so does a replaced one, because a member may have missed the rotation.
 func sharesCookie(nodes []discover.LiveNode, a, b discover.LiveNode) bool {
