@@ -86,7 +86,8 @@ func (m *addressMonitor) run(ctx context.Context) error {
 			n, ok := a.(*net.IPNet)
 			return ok && n.IP.Equal(m.ip.AsSlice())
 		})
-		if m.isLost.Swap(!present) == present { // the host has just lost the address, or has it again
+		wasPresent := !m.isLost.Swap(!present)
+		if present != wasPresent {
 			lostAt = time.Now()
 			m.life.Enter(lifecycle.Displaced, m.problem())
 			m.reportChange()

@@ -34,7 +34,8 @@ func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (
 	strangers := filter(nodes, func(e discover.LiveNode) bool {
 		return !sharesCookie(nodes, first.from, e) || !isJoined(ctx, first.from, e)
 	})
-	if _, err := askAny(ctx, strangers, command); len(strangers) == 0 || errors.Is(err, lot.Refused) {
+	_, err = askAny(ctx, strangers, command)
+	if len(strangers) == 0 || errors.Is(err, lot.Refused) {
 		return first.text, nil
 	}
 	choose := "attach NAME -c " + command

@@ -43,7 +43,7 @@ func openCookie(s *settings.Settings, note func(text string)) (*cookieStore, *co
 		note("made a cookie in " + path)
 	}
 	keys, err := cookie.Derive(secret)
-	store := &cookieStore{"the file " + path, path, secret, note}
+	store := &cookieStore{source: "the file " + path, path: path, secret: secret, note: note}
 	store.noteInvisibleCharacters("in "+path, secret)
 	return store, keys, err
 }

@@ -55,7 +55,8 @@ func (h *Node) openData() (err error) {
 		return err
 	}
 	_, err = os.Lstat(path)
-	h.hadData, h.isDataNew = err == nil, !disk.HasJournal(path)
+	h.hadData = err == nil
+	h.isDataNew = !disk.HasJournal(path)
 	h.hadLot = slices.Contains(storedLots(h.settings), h.settings.Name)
 	h.data, err = disk.OpenDir(path)
 	return h.wrapDataError(err)
@@ -113,7 +114,8 @@ func isFallback(s *settings.Settings, name string) bool {
 // updateFallback creates, reports or removes the node's fallbackFile.
 func (h *Node) updateFallback(note func(string)) error {
 	dir, _ := h.settings.DataDir() // openData reports the error
-	switch path := filepath.Join(dir, fallbackFile); {
+	path := filepath.Join(dir, fallbackFile)
+	switch {
 	case h.data == nil:
 	case !h.settings.HasSkippedLot:
 		_ = os.Remove(path) // usually there is none
@@ -130,7 +132,8 @@ func (h *Node) updateFallback(note func(string)) error {
 // a fallback for the wrong ones must not hide the real lot.
 func preferredLots(s *settings.Settings) []string {
 	parent, _ := s.Expand(s.Data)
-	lots, foreign := disk.Lots(parent), disk.ForeignLots(parent, s.Cluster, s.Ledger)
+	lots := disk.Lots(parent)
+	foreign := disk.ForeignLots(parent, s.Cluster, s.Ledger)
 	if len(foreign) == len(lots) {
 		return lots
 	}

@@ -3,9 +3,12 @@ package host
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/kballard/go-shellquote"
 
 	"parking/node"
 	"parking/node/discover"
@@ -26,6 +29,40 @@ type directory struct {
 	mayBootstrap bool                 // if the next call of Neighbours finds nobody, this node begins a lot of its own
 }
 
+// reserveName claims s.Name in the runtime directory, and warns if other users could tamper with the files there.
+func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*directory, error) {
+	dir, _, err := s.RuntimeDir()
+	if err != nil {
+		return nil, err
+	}
+	if removed := discover.Protect(dir); removed != 0 {
+		who := map[fs.FileMode]string{0o020: "g", 0o002: "o", 0o022: "go"}[removed]
+		note(fmt.Sprintf("note: other users could replace this node's files in %s, so it has removed their right to write there; "+
+			"if they need it, run chmod %s+w %s, and set PARKING_RUNTIME_DIR to another directory", dir, who, shellquote.Join(dir)))
+	}
+	id := discover.ID{Name: s.Name, Cluster: s.Cluster, Fingerprint: fingerprint}
+	reservation, err := discover.ReserveName(dir, id)
+	if err != nil {
+		return nil, err
+	}
+	reservation.Describe(func(e *discover.LiveNode) {
+		e.Ledger = s.Ledger
+		e.IsApart = !s.JoinLocal
+	})
+	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is open to all, but only the pod sees it
+		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
+	}
+	return &directory{
+		Reservation:  reservation,
+		path:         dir,
+		env:          s.Env,
+		note:         note,
+		ownID:        id,
+		notedNodes:   map[discover.ID]bool{},
+		mayBootstrap: s.JoinLocal && len(s.Join) == 0,
+	}, nil
+}
+
 // id returns the present ID of this node. Its fingerprint changes with the cookie.
 func (d *directory) id() discover.ID {
 	d.mu.Lock()
@@ -40,7 +77,8 @@ func (d *directory) Accept(fingerprints, retired []string) error {
 	err := d.ChangeCookie(fingerprints[0], retired)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.ownID.Fingerprint, d.accepted = fingerprints[0], fingerprints[1:]
+	d.ownID.Fingerprint = fingerprints[0]
+	d.accepted = fingerprints[1:]
 	return err
 }
 
@@ -54,9 +92,10 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	var strangers []discover.ID
 	for _, e := range entries {
 		inCluster := e.Cluster == d.ownID.Cluster
+		isAccepted := e.Fingerprint == d.ownID.Fingerprint || slices.Contains(d.accepted, e.Fingerprint)
 		switch {
 		case e.ID == d.ownID:
-		case inCluster && (e.Fingerprint == d.ownID.Fingerprint || slices.Contains(d.accepted, e.Fingerprint)):
+		case inCluster && isAccepted:
 			out = append(out, neighbourOf(e))
 		case inCluster && slices.Contains(e.Retired, d.ownID.Fingerprint):
 			err = cmp.Or(err, fmt.Errorf("the cookie of the cluster %s, to which %s on this host belongs, was rotated, "+
@@ -66,10 +105,11 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 			strangers = append(strangers, e.ID)
 		}
 	}
+	willBootstrap := d.mayBootstrap && len(out) == 0 && err == nil
 	for i, stranger := range strangers {
-		d.noteForeignNode(stranger, i == 0 && d.mayBootstrap && len(out) == 0 && err == nil)
+		d.noteForeignNode(stranger, i == 0 && willBootstrap)
 	}
-	if d.mayBootstrap && len(out) == 0 && err == nil {
+	if willBootstrap {
 		d.noteUnlisted()
 	}
 	d.mayBootstrap = false
@@ -82,18 +122,20 @@ func neighbourOf(e discover.LiveNode) node.Neighbour {
 
 // noteForeignNode prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its
 // own beside the stranger, the user has probably forgotten a flag, and changes would go to the wrong lot.
-func (d *directory) noteForeignNode(stranger discover.ID, beginsOwnLot bool) {
-	difference, remedy := "with another cookie", "the same --cookie or --cookie-file"
+func (d *directory) noteForeignNode(stranger discover.ID, willBootstrap bool) {
+	difference := "with another cookie"
+	remedy := "the same --cookie or --cookie-file"
 	if stranger.Cluster != d.ownID.Cluster {
 		difference = "in the cluster " + stranger.Cluster
-		if flag := "--cluster " + stranger.Cluster; stranger.Fingerprint == d.ownID.Fingerprint {
+		flag := "--cluster " + stranger.Cluster
+		if stranger.Fingerprint == d.ownID.Fingerprint {
 			remedy = flag
 		} else {
 			remedy = flag + " and " + remedy
 		}
 	}
 	text := fmt.Sprintf("note: %s runs on this host %s; left alone", stranger.Name, difference)
-	if beginsOwnLot {
+	if willBootstrap {
 		text += fmt.Sprintf(", so %s has a lot of its own; to join %s, start %[1]s with %[3]s", d.ownID.Name, stranger.Name, remedy)
 	}
 	d.note(text)

@@ -39,12 +39,14 @@ func StreamEvents(ctx context.Context, t settings.TerminalFlags, name, cluster s
 			cancel(unix.EPIPE)
 		}
 	}()
-	err = client.Watch(ctx, opt)(func(line string) {
+	follow := client.Watch(ctx, opt)
+	err = follow(func(line string) {
 		if _, err := fmt.Println(line); err != nil {
 			cancel(fmt.Errorf("cannot print events: %w", err))
 		}
 	})
-	switch err = cmp.Or(context.Cause(ctx), err); {
+	err = cmp.Or(context.Cause(ctx), err)
+	switch {
 	case errors.Is(err, unix.EPIPE), errors.Is(err, repl.ErrLeaving):
 		return nil
 	case errors.Is(err, repl.ErrGone):

@@ -53,14 +53,16 @@ const (
 func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, error), name string,
 	timeout time.Duration, remarks io.Writer) error {
 	waiting := "waiting (press Ctrl-C to cancel)"
-	call, begin := ctx, time.Now()
+	call := ctx
+	begin := time.Now()
 	if timeout > 0 {
 		waiting = fmt.Sprintf("waiting for up to %v", timeout)
 		var cancel context.CancelFunc
 		call, cancel = context.WithTimeout(ctx, timeout) // needed because a paused node never answers
 		defer cancel()
 	}
-	printed, printedAt := "", time.Time{}
+	var printed string
+	var printedAt time.Time
 	for ; ctx.Err() == nil; wait.For(ctx, attachPoll) {
 		why, err := waitsFor(call)
 		switch {
@@ -74,7 +76,8 @@ func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, err
 			return console.GoneError(name)
 		case why != printed && time.Since(begin) >= attachPoll && time.Since(printedAt) >= 5*time.Second:
 			fmt.Fprintf(remarks, "%s is not ready: %s; %s\n", name, why, waiting)
-			printed, printedAt = why, time.Now()
+			printed = why
+			printedAt = time.Now()
 		}
 	}
 	return ctx.Err()
@@ -89,12 +92,14 @@ func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNod
 		return nil, err
 	}
 	want := discover.ID{Name: name, Cluster: cluster}
-	if found = filter(all, want.Matches); len(found) == 0 {
+	found = filter(all, want.Matches)
+	if len(found) == 0 {
 		if why := explainUnlisted(env, want); why != "" {
 			return nil, errors.New(why)
 		}
 	}
-	wanted, start := "node", env.ProgramName()+" --sname "+cmp.Or(name, "larry")
+	wanted := "node"
+	start := env.ProgramName() + " --sname " + cmp.Or(name, "larry")
 	if name != "" {
 		wanted += " named " + name
 	}

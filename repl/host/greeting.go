@@ -49,8 +49,9 @@ func GreetingText(h *Node, s *settings.Settings) string {
 	if s.Interactive() {
 		// On a network, a name may be another computer's by the time that somebody types the command. So the new node
 		// chooses, unless it would inherit this one's name from a file or a variable.
-		name, addr := "", ""
-		if h.Address.ip.IsLoopback() || s.IsSet("sname") && !s.OnCommandLine("sname") {
+		var name, addr string
+		wouldInheritName := s.IsSet("sname") && !s.OnCommandLine("sname")
+		if h.Address.ip.IsLoopback() || wouldInheritName {
 			parent, _ := s.Expand(s.Data) // openData has reported the error
 			name = join.SuggestName(n.View, disk.Lots(parent), disk.ForeignLots(parent, s.Cluster, s.Ledger)...)
 		}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -19,7 +18,6 @@ import (
 	"runtime/debug"
 	"syscall"
 
-	"github.com/kballard/go-shellquote"
 	"golang.org/x/sync/errgroup"
 
 	"parking/node"
@@ -68,27 +66,18 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, err
 	}
 	debug.FreeOSMemory() // cookie.Derive has used 19 MiB, which an idle process would keep for minutes
-	dir, _, err := s.RuntimeDir()
+	local, err := reserveName(s, keys.Fingerprint(), note)
 	if err != nil {
 		return nil, err
 	}
-	if removed := discover.Protect(dir); removed != 0 {
-		who := map[fs.FileMode]string{0o020: "g", 0o002: "o", 0o022: "go"}[removed]
-		note(fmt.Sprintf("note: other users could replace this node's files in %s, so it has removed their right to write there; "+
-			"if they need it, run chmod %s+w %s, and set PARKING_RUNTIME_DIR to another directory", dir, who, shellquote.Join(dir)))
+	h := &Node{
+		Program:     p,
+		settings:    s,
+		fingerprint: keys.Fingerprint(),
+		log:         log,
+		Engine:      new(repl.Engine),
+		directory:   local,
 	}
-	id := discover.ID{Name: s.Name, Cluster: s.Cluster, Fingerprint: keys.Fingerprint()}
-	reservation, err := discover.ReserveName(dir, id)
-	if err != nil {
-		return nil, err
-	}
-	reservation.Describe(func(e *discover.LiveNode) { e.Ledger, e.IsApart = s.Ledger, !s.JoinLocal })
-	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is open to all, but only the pod sees it
-		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
-	}
-	h := &Node{Program: p, settings: s, fingerprint: keys.Fingerprint(), log: log, Engine: new(repl.Engine)}
-	h.directory = &directory{Reservation: reservation, path: dir, ownID: id, notedNodes: map[discover.ID]bool{}, note: note}
-	h.directory.env, h.directory.mayBootstrap = s.Env, s.JoinLocal && len(s.Join) == 0
 	var network member.Transport
 	defer func() {
 		if err != nil && network != nil {
@@ -101,11 +90,12 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if err = h.openData(); err != nil {
 		return nil, err
 	}
+
 	address := func() (netip.Addr, error) { return listenAddress(ctx, *s, h.directory) }
 	if s.Addr, err = address(); err != nil {
 		return nil, err
 	}
-	if network, err = listenForNodes(s, reservation.Port(), log); err != nil {
+	if network, err = listenForNodes(s, local.Port(), log); err != nil {
 		return nil, err
 	}
 	if network, h.Address, err = newAddressMonitor(s.Name, network, address, log); err != nil {
@@ -115,25 +105,16 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		note("note: this computer has no network, so nodes on other computers cannot join this one; " +
 			"connect it to a network, and start the node again")
 	}
-	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Cluster, cfg.Keys, cfg.Vault = s.Name, s.Cluster, keys, cookies
-	cfg.Network, cfg.Directory = network, h.directory
-	cfg.Join, cfg.MustJoin, cfg.Apart, cfg.Seeds = s.Join, mustJoin(s), !s.JoinLocal, s.Seeds
-	cfg.Gates = node.Setting{Value: s.Gates, Given: s.IsSet("gates")}
-	cfg.Spaces = node.Setting{Value: s.Spaces, Given: s.IsSet("spaces")}
-	cfg.Ledger, cfg.Push, cfg.Profile, cfg.Ack = s.Ledger, node.Push(s.Push), node.Profile(s.Profile), s.Ack
-	cfg.NoFaults, cfg.Signal, cfg.Log = s.NoFaults, pauseOrResume(dir), log
-	cfg.Die = func() { p.Die(fmt.Sprintf(`%s was killed: someone typed "kill-node %[1]s" at another node`, h.Name())) }
-	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
-	histories := filepath.Join(dir, discover.HistoryDir)
+
+	histories := filepath.Join(local.path, discover.HistoryDir)
+	cfg := h.nodeConfig()
+	cfg.Keys = keys
+	cfg.Vault = cookies
+	cfg.Network = network
 	cfg.History = history.NewDir(histories, s.Cluster)
 	if h.historyLock, err = lockShared(histories); err != nil {
 		log.Warn("a cleaner of temporary directories may remove the histories of nodes that run", "err", err)
 	}
-	if h.data != nil {
-		cfg.Data = h.data
-	}
-	cfg.Exec, cfg.Page = repl.ExecForPage(h.Engine.Exec, p.Die), func() string { return h.pageAddress }
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, h.wrapDataError(err)
 	}
@@ -144,18 +125,61 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if err = h.updateFallback(note); err != nil {
 		return nil, err
 	}
-	h.Address.notice, h.Address.life, h.Address.needsSave = h.Events().Notice, h.Life, h.needsSave
+	h.Address.notice = h.Events().Notice
+	h.Address.life = h.Life
+	h.Address.needsSave = h.needsSave
+
 	if err = h.listenPage(ctx); err != nil {
 		return nil, err
 	}
 	if err = h.listenMetrics(note); err != nil {
 		return nil, err
 	}
-	if h.socket, err = attach.Listen(reservation.Socket()); err != nil {
+	if h.socket, err = attach.Listen(local.Socket()); err != nil {
 		return nil, fmt.Errorf(`cannot create the socket for "parking attach": %w`, err)
 	}
-	*h.Engine = repl.Engine{Node: h.Node, Restart: h.restart, HasSkippedLot: s.HasSkippedLot, Typed: event.On[news.Typed](h.Events())}
+	*h.Engine = repl.Engine{
+		Node:          h.Node,
+		Restart:       h.restart,
+		HasSkippedLot: s.HasSkippedLot,
+		Typed:         event.On[news.Typed](h.Events()),
+	}
 	return h, nil
+}
+
+// nodeConfig translates the settings into a node.Config. Its callbacks use h.Node, h.Engine and h.pageAddress, which New
+// fills in later, before the node runs.
+func (h *Node) nodeConfig() node.Config {
+	s := h.settings
+	cfg := node.DefaultConfig()
+	cfg.Name = s.Name
+	cfg.Cluster = s.Cluster
+	cfg.Log = h.log
+	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
+
+	cfg.Directory = h.directory
+	cfg.Join = s.Join
+	cfg.MustJoin = mustJoin(s)
+	cfg.Apart = !s.JoinLocal
+	cfg.Seeds = s.Seeds
+
+	cfg.Gates = node.Setting{Value: s.Gates, Given: s.IsSet("gates")}
+	cfg.Spaces = node.Setting{Value: s.Spaces, Given: s.IsSet("spaces")}
+	cfg.Ledger = s.Ledger
+	cfg.Push = node.Push(s.Push)
+	cfg.Profile = node.Profile(s.Profile)
+	cfg.Ack = s.Ack
+	if h.data != nil {
+		cfg.Data = h.data
+	}
+
+	cfg.NoFaults = s.NoFaults
+	cfg.Signal = pauseOrResume(h.directory.path)
+	die := h.Die
+	cfg.Die = func() { die(fmt.Sprintf(`%s was killed: someone typed "kill-node %[1]s" at another node`, h.Name())) }
+	cfg.Exec = repl.ExecForPage(h.Engine.Exec, die)
+	cfg.Page = func() string { return h.pageAddress }
+	return cfg
 }
 
 // release lets another process use the node's data and the node's name.
@@ -184,11 +208,16 @@ func lockShared(dir string) (io.Closer, error) {
 func (h *Node) Start(ctx context.Context) (life context.Context, wait func() error) {
 	group, life := errgroup.WithContext(ctx)
 	probing, stopProbes := context.WithCancel(context.WithoutCancel(ctx))
-	path, service := bench.Handler(h.Node, h.Line())
+	benchPath, benchService := bench.Handler(h.Node, h.Line())
 	watchPath, watchService := h.WatchService()
 	server := &attach.Server{
-		Session: h.Engine, Node: h.Name(), Cluster: h.Cluster(), Die: func() { h.Die("") }, WaitsFor: h.waitsFor,
-		Members: h.memberAddresses, Services: map[string]http.Handler{path: service, watchPath: watchService},
+		Session:  h.Engine,
+		Node:     h.Name(),
+		Cluster:  h.Cluster(),
+		Die:      func() { h.Die("") },
+		WaitsFor: h.waitsFor,
+		Members:  h.memberAddresses,
+		Services: map[string]http.Handler{benchPath: benchService, watchPath: watchService},
 	}
 	group.Go(func() error {
 		defer stopProbes() // not earlier, so that probes can see that the node is leaving
@@ -196,10 +225,16 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 	})
 	group.Go(func() error { return server.Serve(life, h.socket) })
 	group.Go(func() error { return h.Address.run(life) })
-	group.Go(func() error { h.refreshFiles(life); return nil })
+	group.Go(func() error {
+		h.refreshFiles(life)
+		return nil
+	})
 	if h.page != nil {
 		group.Go(func() error { return h.pages.serve(life, h.page, false) })
-		group.Go(func() error { h.takeOverPages(life); return nil })
+		group.Go(func() error {
+			h.takeOverPages(life)
+			return nil
+		})
 	}
 	if h.Web != nil {
 		group.Go(func() error { return h.Web.Serve(probing) })
@@ -210,11 +245,12 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 // takeOverPages serves the live pages of other nodes on this host after these nodes have ended, until ctx ends.
 func (h *Node) takeOverPages(ctx context.Context) {
 	var ended wait.Signal
-	defer h.Events().Member.Attach(func(e event.MemberChanged) {
+	detach := h.Events().Member.Attach(func(e event.MemberChanged) {
 		if e.Transition == event.Lost || e.Transition == event.Left {
 			ended.Send()
 		}
-	})()
+	})
+	defer detach()
 	h.pages.takeOver(ctx, &ended)
 }
 

@@ -35,8 +35,15 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		}
 		return printStartCommands(s, "lab needs a terminal", names, flags)
 	}
-	l := &tmux.Lab{Tmux: path, Name: tmux.LabName(s.Cluster), Env: s.Env, Flags: flags, InsideTmux: tmux.IsInside(path, s.Env)}
-	toAttach, toEnd := "tmux -L "+l.Name+" attach", "tmux -L "+l.Name+" kill-server"
+	l := &tmux.Lab{
+		Tmux:       path,
+		Name:       tmux.LabName(s.Cluster),
+		Env:        s.Env,
+		Flags:      flags,
+		InsideTmux: tmux.IsInside(path, s.Env),
+	}
+	toAttach := "tmux -L " + l.Name + " attach"
+	toEnd := "tmux -L " + l.Name + " kill-server"
 	if !l.InsideTmux && l.IsOpen() {
 		return fmt.Errorf(`a lab is already open for cluster %s; run "%s" to return to it, or "%s" to stop it`, s.Cluster, toAttach, toEnd)
 	}

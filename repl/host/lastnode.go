@@ -31,8 +31,11 @@ func (h *Node) isLotCopied() bool {
 		return true
 	}
 	status := h.Status()
+	if status.Ledger != consensus.Name {
+		return false
+	}
 	// Raft's followers confirm nothing to each other. A minority may have an entry in its logs that it can never commit.
-	return status.Ledger == consensus.Name && (consensus.IsMajority(status.Group, survivors) || join.IsCopied(h.Joiner, survivors))
+	return consensus.IsMajority(status.Group, survivors) || join.IsCopied(h.Joiner, survivors)
 }
 
 // LossLine says that the lot has ended with this node, or returns "". Call it after the node has left, because nodes that

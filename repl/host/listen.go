@@ -131,9 +131,11 @@ func wouldShadow(at netip.AddrPort, canBind func(at netip.AddrPort, reuseAddr in
 
 // canBind tries to bind a socket with this value of SO_REUSEADDR. The socket never listens, so it takes no connections.
 func canBind(at netip.AddrPort, reuseAddr int) bool {
-	family, address := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())})
+	family := syscall.AF_INET6
+	address := syscall.Sockaddr(&syscall.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())})
 	if ip := at.Addr().Unmap(); ip.Is4() {
-		family, address = syscall.AF_INET, &syscall.SockaddrInet4{Addr: ip.As4(), Port: int(at.Port())}
+		family = syscall.AF_INET
+		address = &syscall.SockaddrInet4{Addr: ip.As4(), Port: int(at.Port())}
 	}
 	syscall.ForkLock.RLock() // a child process must not inherit the socket
 	defer syscall.ForkLock.RUnlock()
@@ -142,5 +144,8 @@ func canBind(at netip.AddrPort, reuseAddr int) bool {
 		return false
 	}
 	defer syscall.Close(fd)
-	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, reuseAddr) == nil && syscall.Bind(fd, address) == nil
+	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, reuseAddr); err != nil {
+		return false
+	}
+	return syscall.Bind(fd, address) == nil
 }

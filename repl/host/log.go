@@ -33,13 +33,15 @@ func LogEvents(log *slog.Logger, events *node.Subscription) {
 			case node.NodeJoined, node.NodeLeft:
 				attrs = []any{"peer", e.Node, "alive", e.Count}
 			case node.NodeFailed:
-				level, attrs = slog.LevelWarn, []any{"peer", e.Node, "alive", e.Count}
+				level = slog.LevelWarn
+				attrs = []any{"peer", e.Node, "alive", e.Count}
 			case node.GatesRun:
 				attrs = []any{"owner", e.Node}
 			case node.SettingSet:
 				attrs = []any{"by", e.Node}
 			case node.VehicleCame, node.VehicleLeft:
-				level, attrs = slog.LevelDebug, []any{"by", e.Node}
+				level = slog.LevelDebug
+				attrs = []any{"by", e.Node}
 			case node.StateJoined:
 				level = slog.LevelDebug
 			case node.GateCrashed, node.GatesSplit, node.LotOver, node.Notice:
@@ -64,7 +66,8 @@ func LogReadiness(ctx context.Context, log *slog.Logger, n *node.Node) {
 	}
 	log.Info("ready", attrs...)
 	for !isReady && wait.For(ctx, 100*time.Millisecond) {
-		if isReady, _ = n.Readiness(); isReady {
+		isReady, _ = n.Readiness()
+		if isReady {
 			log.Info("/readyz succeeds")
 		}
 	}

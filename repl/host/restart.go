@@ -49,26 +49,31 @@ func (h *Node) restart(ctx context.Context, name string) error {
 // findLab returns the lab of this node, and the IDs of its panes by the names of their nodes. Outside a lab, it returns nil.
 func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
 	env := h.settings.Env
-	own, inside := env.Get("TMUX_PANE"), env.Get("TMUX") != ""
-	path, missing := exec.LookPath("tmux")
-	if hasTmux := own != "" && inside && missing == nil; !hasTmux {
+	ownPane := env.Get("TMUX_PANE")
+	isInsideTmux := ownPane != "" && env.Get("TMUX") != ""
+	path, err := exec.LookPath("tmux")
+	if !isInsideTmux || err != nil {
 		return nil, nil, nil
 	}
 	l := &tmux.Lab{Tmux: path, InsideTmux: true, Env: env}
-	list, err := l.Run("", "list-panes", "-t", own, "-F", "#{pane_id} #{pane_pid} #{pane_title}")
+	list, err := l.Run("", "list-panes", "-t", ownPane, "-F", "#{pane_id} #{pane_pid} #{pane_title}")
 	if err != nil && tmux.StartedByLab(env) { // for any other node, TMUX may just be stale
 		return nil, nil, err
 	}
-	panes, isLab := map[string]string{}, false
+	panes := map[string]string{}
+	isLab := false
 	for line := range strings.Lines(list) {
 		f := strings.Fields(line) // the title begins with the node's name
 		if len(f) < 3 {
 			continue
 		}
+		pane, pid, name := f[0], f[1], f[2]
 		// TMUX_PANE alone does not prove that this node belongs to a lab, because any program in a pane inherits it.
 		// Therefore the parent of this process must be the shell of the pane.
-		isLab = isLab || f[0] == own && f[1] == strconv.Itoa(os.Getppid()) && f[2] == h.Name()
-		panes[f[2]] = f[0]
+		if pane == ownPane && pid == strconv.Itoa(os.Getppid()) && name == h.Name() {
+			isLab = true
+		}
+		panes[name] = pane
 	}
 	if !isLab {
 		return nil, nil, nil
@@ -86,7 +91,8 @@ func (h *Node) isInLab() bool {
 func (h *Node) stopNeighbour(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, 8*time.Second)
 	defer cancel()
-	for signalled := 0; ctx.Err() == nil; wait.For(ctx, 10*time.Millisecond) {
+	signalled := 0
+	for ctx.Err() == nil {
 		neighbours, err := h.directory.Neighbours()
 		if err != nil {
 			return err
@@ -101,6 +107,7 @@ func (h *Node) stopNeighbour(ctx context.Context, name string) error {
 				_ = syscall.Kill(pid, syscall.SIGCONT) // a paused process cannot handle SIGTERM
 			}
 		}
+		wait.For(ctx, 10*time.Millisecond)
 	}
 	return fmt.Errorf(`%s was told to leave and still runs; "kill-node %s" ends it at once`, name, name)
 }
@@ -119,10 +126,12 @@ func (h *Node) startError(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	s, secret := *h.settings, h.settings.Cookie
+	s := *h.settings
+	secret := h.settings.Cookie
 	switch {
 	case s.UsesCookieSetting() && current.Fingerprint != h.fingerprint: // a rotation has replaced the cookie
-		s.Sources, secret = maps.Clone(s.Sources), settings.MaskedCookie
+		s.Sources = maps.Clone(s.Sources)
+		secret = settings.MaskedCookie
 		s.Sources["cookie"] = "flag --cookie"
 		e.Note = "with the new cookie for " + settings.MaskedCookie
 	case s.UsesCookieSetting() && s.OnCommandLine("cookie"):
@@ -130,7 +139,8 @@ func (h *Node) startError(ctx context.Context, name string) error {
 	case s.UsesCookieSetting() && s.SourceKind("cookie") == "env":
 		e.Note = "where " + settings.EnvVariable("cookie") + " is set"
 	}
-	e.Line, e.Masked = s.StartCommand(name, secret, h.Addr()), s.StartCommand(name, settings.MaskedCookie, h.Addr())
+	e.Line = s.StartCommand(name, secret, h.Addr())
+	e.Masked = s.StartCommand(name, settings.MaskedCookie, h.Addr())
 	return e
 }
 

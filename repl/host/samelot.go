@@ -28,10 +28,14 @@ func isSameCluster(a, b discover.ID) bool {
 func sharesCookie(nodes []discover.LiveNode, a, b discover.LiveNode) bool {
 	knows := func(e discover.LiveNode, cookie string) bool { // a node that started after a rotation goes by the older ones
 		return slices.ContainsFunc(append(slices.Clip(nodes), e), func(o discover.LiveNode) bool {
-			return o.Cluster == e.Cluster && o.Fingerprint == e.Fingerprint && (o.Second == cookie || slices.Contains(o.Retired, cookie))
+			hasCookie := o.Second == cookie || slices.Contains(o.Retired, cookie)
+			return isSameCluster(o.ID, e.ID) && hasCookie
 		})
 	}
-	return a.Cluster == b.Cluster && (a.Fingerprint == b.Fingerprint || knows(a, b.Fingerprint) || knows(b, a.Fingerprint))
+	if a.Cluster != b.Cluster {
+		return false
+	}
+	return a.Fingerprint == b.Fingerprint || knows(a, b.Fingerprint) || knows(b, a.Fingerprint)
 }
 
 // isJoined reports whether two nodes that share a cookie are in one lot. They are if either lists the other. Otherwise a
@@ -44,14 +48,19 @@ func isJoined(ctx context.Context, a, b discover.LiveNode) bool {
 	if a.Ledger != b.Ledger && a.Ledger != "" && b.Ledger != "" { // even if one has the address of the other's dead member
 		return false
 	}
+	isEitherApart := a.IsApart || b.IsApart
 	isSeparate := false
 	for _, pair := range [][2]discover.LiveNode{{a, b}, {b, a}} {
-		members, other := membersOf(ctx, pair[0]), pair[1]
+		members := membersOf(ctx, pair[0])
+		other := pair[1]
 		addr, isListed := members[other.Name]
 		if addr == other.Addr {
 			return true
 		}
-		isSeparate = isSeparate || isListed || len(members) > 0 && (a.IsApart || b.IsApart)
+		hasStayedApart := isEitherApart && len(members) > 0
+		if isListed || hasStayedApart {
+			isSeparate = true
+		}
 	}
 	return !isSeparate
 }
@@ -107,7 +116,9 @@ func dialPeer(ctx context.Context, env settings.Env, own discover.LiveNode, name
 	if i := slices.IndexFunc(all, func(e discover.LiveNode) bool { return e.Incarnation == own.Incarnation }); i >= 0 {
 		own = all[i] // its cookie or address may have changed
 	} else {
-		own.IsApart, own.Socket = true, "" // nodes that have started since its files were removed could not find it
+		// nodes that have started since its files were removed could not find it
+		own.IsApart = true
+		own.Socket = ""
 	}
 	isNamed := func(e discover.LiveNode) bool { return e.Name == name }
 	peers := filter(all, func(e discover.LiveNode) bool { return isNamed(e) && sharesCookie(all, e, own) })
@@ -144,6 +155,6 @@ func FindLot(ctx context.Context, env settings.Env, name, cluster string) ([]dis
 	}
 	all, err := RunningNodes(env)
 	return filter(all, func(o discover.LiveNode) bool {
-		return o.Cluster == e.Cluster && o.Fingerprint == e.Fingerprint && isJoined(ctx, e, o)
+		return isSameCluster(o.ID, e.ID) && isJoined(ctx, e, o)
 	}), err
 }

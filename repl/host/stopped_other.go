@@ -45,7 +45,8 @@ func startTime(pid int) (start string, isKnown bool) {
 		return "", errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH)
 	}
 	state, flags, ticks := fields[0], fields[6], fields[19]
-	if bits, _ := strconv.ParseUint(string(flags), 10, 64); state[0] == 'Z' || bits&flagExiting != 0 {
+	bits, _ := strconv.ParseUint(string(flags), 10, 64)
+	if state[0] == 'Z' || bits&flagExiting != 0 {
 		return "", true
 	}
 	return string(ticks), true

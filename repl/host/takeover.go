@@ -68,16 +68,17 @@ func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
 	if err != nil {
 		return nil
 	}
-	found, own := make(map[netip.AddrPort]pageRecord), k.id()
+	found := make(map[netip.AddrPort]pageRecord)
+	own := k.id()
 	for _, f := range files {
 		path := filepath.Join(k.dir, f.Name())
 		r, touched, err := readRecord(path)
-		isOfCluster := func(id discover.ID) bool { return id.Cluster == r.Cluster && id.Fingerprint == r.Fingerprint }
+		isSurvivor := func(n discover.LiveNode) bool { return isSameCluster(n.ID, r.ID) && n.Started.Before(touched) }
 		switch {
 		case err != nil || k.path(r.Port) != path: // another program has written this file
-		case !slices.ContainsFunc(nodes, func(n discover.LiveNode) bool { return isOfCluster(n.ID) && n.Started.Before(touched) }):
+		case !slices.ContainsFunc(nodes, isSurvivor):
 			_ = os.Remove(path)
-		case isOfCluster(own):
+		case isSameCluster(own, r.ID):
 			found[r.Port] = r
 		}
 	}
@@ -111,7 +112,8 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 	// A record of this node's earlier process counts, too: its stand-in may have opened the port a moment ago.
 	standIns := slices.DeleteFunc(overlapping(records, at), func(r pageRecord) bool { return !r.IsStandIn && r.ID != k.id() })
 	l, err = ListenUI(at, isDefault)
-	for end := time.Now().Add(takeoverPeriod); errors.Is(err, errInUse) && len(standIns) > 0 && time.Now().Before(end); {
+	deadline := time.Now().Add(takeoverPeriod)
+	for errors.Is(err, errInUse) && len(standIns) > 0 && time.Now().Before(deadline) {
 		for _, r := range standIns {
 			_ = os.Remove(k.path(r.Port)) // asks the other node to close the port
 		}
@@ -137,7 +139,8 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (found []pageRecord) {
 	ip := at.Addr().Unmap()
 	for _, port := range slices.SortedStableFunc(maps.Keys(records), netip.AddrPort.Compare) {
-		if port.Port() == at.Port() && (port.Addr() == ip || port.Addr().IsUnspecified() || ip.IsUnspecified()) {
+		sharesIP := port.Addr() == ip || port.Addr().IsUnspecified() || ip.IsUnspecified()
+		if port.Port() == at.Port() && sharesIP {
 			found = append(found, records[port])
 		}
 	}
@@ -149,11 +152,13 @@ func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (foun
 func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	for next := ended.Next(); wait.Until(ctx, next); {
+	next := ended.Next()
+	for wait.Until(ctx, next) {
 		next = ended.Next()
 		records := k.records()
 		// A node that leaves closes its port shortly after the other nodes have noticed this. So try several times.
-		for end := time.Now().Add(takeoverPeriod); len(records) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
+		deadline := time.Now().Add(takeoverPeriod)
+		for len(records) > 0 && time.Now().Before(deadline) && ctx.Err() == nil {
 			for port, r := range records {
 				l, err := listenTCP(port)
 				if err != nil {
@@ -194,7 +199,8 @@ func (k *pageKeeper) maintainRecord(ctx context.Context, p *PageServer, isStandI
 	r := pageRecord{Port: netip.MustParseAddrPort(p.Listener.Addr().String()), Key: p.Key(), IsStandIn: isStandIn}
 	path := k.path(r.Port)
 	for ctx.Err() == nil {
-		opened, now := p.Opened(), time.Now()
+		opened := p.Opened()
+		now := time.Now()
 		if !p.IsUsed() {
 			_ = os.Remove(path)
 			if isStandIn {
@@ -203,13 +209,19 @@ func (k *pageKeeper) maintainRecord(ctx context.Context, p *PageServer, isStandI
 			wait.Until(ctx, opened)
 			continue
 		}
-		isWritten, tickets := r.ID == k.id(), p.TakenTickets()
-		isGone := isWritten && os.Chtimes(path, now, now) != nil
+		isWritten := r.ID == k.id()
+		tickets := p.TakenTickets()
+		isGone := false
+		if isWritten {
+			err := os.Chtimes(path, now, now)
+			isGone = err != nil
+		}
 		if isGone && isStandIn {
 			return
 		}
 		if !isWritten || isGone || !slices.Equal(r.Tickets, tickets) {
-			r.ID, r.Tickets = k.id(), tickets
+			r.ID = k.id()
+			r.Tickets = tickets
 			content, _ := json.Marshal(r)                        // cannot fail
 			_ = discover.ReplaceFile(path, path+".tmp", content) // without a record, the page works, but nobody takes it over
 		}

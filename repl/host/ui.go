@@ -31,7 +31,8 @@ func newPageServer(l net.Listener, host netip.Addr, c page.Cluster, info page.In
 	at := netip.MustParseAddrPort(l.Addr().String())
 	local := settings.Loopback
 	if !at.Addr().IsUnspecified() {
-		host, local = at.Addr(), at.Addr()
+		host = at.Addr()
+		local = at.Addr()
 	}
 	p := page.New(c, info, netip.AddrPortFrom(host.Unmap(), at.Port()), key)
 	p.LocalIP = local
@@ -43,15 +44,21 @@ func newPageServer(l net.Listener, host netip.Addr, c page.Cluster, info page.In
 // port is free.
 func (h *Node) listenPage(ctx context.Context) error {
 	s := h.settings
-	if !s.UIAddr.IsValid() || !s.IsSet("ui") && !s.Interactive() {
+	isWanted := s.IsSet("ui") || s.Interactive()
+	if !s.UIAddr.IsValid() || !isWanted {
 		return nil
 	}
 	info := page.Info{Node: h.Name(), Version: h.Version, Faults: h.CheckFaults() == nil}
-	h.pages = &pageKeeper{h.directory.path, h.directory.id, func(l net.Listener, key string) *PageServer {
-		p := newPageServer(l, h.Address.ip, h.Node, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
-		p.CanRestart = h.isInLab
-		return p
-	}, h.log}
+	h.pages = &pageKeeper{
+		dir: h.directory.path,
+		id:  h.directory.id,
+		newServer: func(l net.Listener, key string) *PageServer {
+			p := newPageServer(l, h.Address.ip, h.Node, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
+			p.CanRestart = h.isInLab
+			return p
+		},
+		log: h.log,
+	}
 	l, earlier, err := h.pages.listen(ctx, s.UIAddr, !s.IsSet("ui"))
 	switch {
 	case err == nil:

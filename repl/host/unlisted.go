@@ -25,9 +25,11 @@ const runtimeDirVariable = settings.EnvPrefix + "RUNTIME_DIR"
 func explainUnlisted(env settings.Env, want discover.ID) string {
 	matches := func(e discover.LiveNode) bool { return want.Matches(e) && e.PID != os.Getpid() }
 	own, _, _ := env.RuntimeDir()
-	usual, demos := []string{own}, []string(nil)
+	usual := []string{own}
+	var demos []string
 	if env.Get(runtimeDirVariable) == "" { // whoever sets it wants to be left alone
-		usual, demos = append(usual, discover.UsualDirs(env.Get("XDG_RUNTIME_DIR"))...), demoDirs(env)
+		usual = append(usual, discover.UsualDirs(env.Get("XDG_RUNTIME_DIR"))...)
+		demos = demoDirs(env)
 	}
 	for _, dir := range usual {
 		if nodes := filter(discover.Peek(dir), matches); len(nodes) > 0 && dir != own {
@@ -95,9 +97,11 @@ const (
 // find the node. The system may remove them when it cleans temporary directories or when the user logs out.
 func (h *Node) refreshFiles(ctx context.Context) {
 	var last error
-	for interval := refreshInterval; wait.For(ctx, interval); {
+	interval := refreshInterval
+	for wait.For(ctx, interval) {
 		restored, err := h.directory.Refresh(h.socket.Renew)
 		isHidden := errors.Is(err, discover.ErrNameTaken)
+		hasRecovered := err == nil && last != nil
 		switch {
 		case isHidden && !errors.Is(last, discover.ErrNameTaken):
 			h.Events().Notice("this node (process %d) is hidden: its files in the runtime directory were removed, and a newer %s has "+
@@ -105,10 +109,12 @@ func (h *Node) refreshFiles(ctx context.Context) {
 				os.Getpid(), h.Name())
 		case err != nil && last == nil:
 			h.log.Warn("this node cannot be found on this host: its files in the runtime directory are gone", "err", err)
-		case restored || err == nil && last != nil:
+		case restored || hasRecovered:
 			h.log.Info("this node's files are back in the runtime directory; somebody had removed them")
 		}
-		if last, interval = err, refreshInterval; err != nil {
+		last = err
+		interval = refreshInterval
+		if err != nil {
 			interval = restoreInterval
 		}
 	}

@@ -128,8 +128,10 @@ func (l *connLimiter) stateChanged(conn net.Conn, state http.ConnState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	isConn := func(c net.Conn) bool { return c == conn }
-	l.idle, l.active = slices.DeleteFunc(l.idle, isConn), slices.DeleteFunc(l.active, isConn)
-	if others := slices.Concat(l.idle, l.active); state == http.StateNew && len(others) >= maxWebConns {
+	l.idle = slices.DeleteFunc(l.idle, isConn)
+	l.active = slices.DeleteFunc(l.active, isConn)
+	others := slices.Concat(l.idle, l.active)
+	if state == http.StateNew && len(others) >= maxWebConns {
 		_ = others[0].Close() // the server then calls stateChanged, which removes this connection
 	}
 	switch state {
