@@ -19,32 +19,31 @@ import (
 )
 
 const (
-	addressPoll    = time.Second      // interval at which a node checks that its host still has the node's address
-	noticeDelay    = 10 * time.Second // a node tells its user if its address has been missing for this time
-	addressTimeout = 30 * time.Second // a node of parking serve ends if its address has been missing for this time
+	addressPoll    = time.Second      // how often the host's addresses are checked
+	noticeDelay    = 10 * time.Second // how long the address must be gone before the prompt says so
+	addressTimeout = 30 * time.Second // how long it must be gone before "parking serve" exits
 )
 
-// An addressMonitor notices when the host loses the address that the node has announced to the others, for example
-// because a laptop joins another wireless network, or a container moves. A running node cannot announce another
-// address. So the other nodes continue to use the lost address, and list the node as failed.
+// An addressMonitor detects that the host has lost the node's advertised address, as when a laptop switches networks or
+// a container moves. A running node can't advertise a new address, so its peers keep dialling the old one and mark it
+// failed. See newAddressMonitor and New for how it is wired up.
 type addressMonitor struct {
 	name             string // the node's name
 	ip               netip.Addr
 	hostAddrs        func() ([]net.Addr, error)
-	addrAfterRestart func() netip.Addr                // returns the address that the node would announce after a restart
-	currentAddr      func() netip.Addr                // returns an address at which other hosts can reach this host now
-	notice           func(format string, args ...any) // shows a line to the user
-	life             *lifecycle.Lifecycle             // learns of the loss, so that probes, metrics and status agree
-	needsSave        func() bool                      // reports whether a restart of the node could lose vehicles
-	IsService        bool                             // the node has no prompt, and a service manager restarts it
+	addrAfterRestart func() netip.Addr // what the node would advertise if restarted with the same flags
+	currentAddr      func() netip.Addr // an address at which other hosts can reach this one
+	notice           func(format string, args ...any)
+	life             *lifecycle.Lifecycle // records the loss, so that probes, metrics and status agree
+	needsSave        func() bool
+	IsService        bool // the node has no prompt, and a service manager restarts it
 	log              *slog.Logger
 	isLost           atomic.Bool
-	isReported       bool // the user has seen a notice about the lost address
+	isReported       bool // the user has been told of the loss
 }
 
-// newAddressMonitor returns a monitor of the address that the node announces, and a transport that sends nothing while
-// the host lacks this address. The function listenAddress returns the address at which the node would listen after a
-// restart.
+// newAddressMonitor returns a monitor for t's advertised address, and t wrapped in a [monitoredTransport].
+// listenAddress returns the address that the node would bind after a restart.
 func newAddressMonitor(
 	name string, t member.Transport, listenAddress func() (netip.Addr, error), log *slog.Logger,
 ) (member.Transport, *addressMonitor, error) {
@@ -55,7 +54,7 @@ func newAddressMonitor(
 	announced, _ := netip.AddrFromSlice(ip)
 	m := &addressMonitor{name: name, ip: announced.Unmap(), hostAddrs: net.InterfaceAddrs, log: log}
 	m.addrAfterRestart = func() netip.Addr {
-		a, _ := listenAddress() // after an error, a is invalid or the loopback address
+		a, _ := listenAddress() // on error, a is invalid or loopback
 		return advertisedAddr(a)
 	}
 	allAddrs := netip.IPv6Unspecified()
@@ -66,11 +65,10 @@ func newAddressMonitor(
 	return monitoredTransport{t, m}, m, nil
 }
 
-// run checks the address until ctx ends. A loopback address needs no checks.
+// run polls the host's addresses until ctx is done.
 //
-// run returns an error, which ends the node, if the address of a service has been missing for addressTimeout and a
-// restart would give the node another address. It does not end a node with a prompt, because the changes that only this
-// node has would get lost.
+// For a service, it returns an error, which stops the node, once the address has been gone for addressTimeout and a
+// restart would pick a different one. A node with a prompt keeps running, because it may hold unreplicated changes.
 func (m *addressMonitor) run(ctx context.Context) error {
 	if m.ip.IsLoopback() {
 		return nil
@@ -107,8 +105,8 @@ func (m *addressMonitor) run(ctx context.Context) error {
 	return nil
 }
 
-// reportChange logs or shows that the host has lost the address, or has it again. The user of a prompt sees nothing
-// about short interruptions, for example when a laptop wakes up.
+// reportChange is called when the address disappears or comes back. A service logs both. A prompt stays quiet about
+// brief outages, such as when a laptop wakes up.
 func (m *addressMonitor) reportChange() {
 	switch {
 	case m.isLost.Load() && m.IsService:
@@ -122,9 +120,8 @@ func (m *addressMonitor) reportChange() {
 	}
 }
 
-// adviseNewAddress tells the user of a prompt how to start the node again at the new address of this host. It does
-// nothing while the host has no new address. It recommends --sname, because without this flag the node would start only
-// when it reaches the node in --join, which may be in the former network.
+// adviseNewAddress tells the user how to restart the node on the host's new address, if there is one yet. The advice
+// includes --sname because an unnamed node would wait for its --join node, which may be on the old network.
 func (m *addressMonitor) adviseNewAddress() {
 	other := m.currentAddr()
 	if !other.IsValid() || other == m.ip {
@@ -144,7 +141,7 @@ func (m *addressMonitor) adviseNewAddress() {
 		"go back to the former network, or %s", m.ip, other, steps)
 }
 
-// needsSave reports whether a restart could lose vehicles, after this host has lost its address.
+// needsSave reports whether restarting the node on a new address could lose vehicles.
 func (h *Node) needsSave() bool {
 	if h.data != nil || h.Spaces().Taken == 0 {
 		return false
@@ -152,7 +149,7 @@ func (h *Node) needsSave() bool {
 	return h.LedgerKind() != node.RaftLedger || !isMajorityElsewhere(h.Status().Group.Voters, h.Members(), h.Address.ip)
 }
 
-// isMajorityElsewhere reports whether most voters have another address than lost, and may still run.
+// isMajorityElsewhere reports whether a majority of the voters may still be running on addresses other than lost.
 func isMajorityElsewhere(voters []string, members []node.Member, lost netip.Addr) bool {
 	elsewhere := 0
 	for _, m := range members {
@@ -165,7 +162,7 @@ func isMajorityElsewhere(voters []string, members []node.Member, lost netip.Addr
 	return 2*elsewhere > len(voters)
 }
 
-// problem returns an error message if the host has lost the address, and "" otherwise.
+// problem describes the loss of the address, or returns "" if all is well.
 func (m *addressMonitor) problem() string {
 	if !m.isLost.Load() {
 		return ""
@@ -173,8 +170,8 @@ func (m *addressMonitor) problem() string {
 	return fmt.Sprintf("this host has lost the address %s, at which other nodes reach this one; restart the node", m.ip)
 }
 
-// advertisedAddr returns the address that a node would announce if it listened at ip. It returns the zero Addr if other
-// hosts can probably not reach that address.
+// advertisedAddr returns the address that a node bound to ip would advertise, or the zero Addr if other hosts are
+// unlikely to reach it.
 func advertisedAddr(ip netip.Addr) netip.Addr {
 	if a, isGuess := member.AdvertisedAddr(ip); !isGuess && !a.IsLoopback() {
 		return a
@@ -182,11 +179,11 @@ func advertisedAddr(ip netip.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// A monitoredTransport sends nothing while the host lacks the node's address. So this node and the other nodes list
-// each other as failed, as after any other loss of the network.
+// A monitoredTransport drops packets and refuses to dial while the node's address is gone, so that the loss looks like
+// any other network failure.
 //
-// An ordinary transport would mislead the nodes. If the node listens at all addresses, the system sends from another
-// address. The other nodes then receive gossip, but cannot answer, so they list the node as alive and as failed in turn.
+// Otherwise a node bound to the wildcard address would keep gossiping from a different source address. Its peers would
+// hear it but be unable to reply, and its status would flap between alive and failed.
 type monitoredTransport struct {
 	member.Transport
 	address *addressMonitor
@@ -194,7 +191,7 @@ type monitoredTransport struct {
 
 func (t monitoredTransport) WriteToAddress(b []byte, to member.Address) (time.Time, error) {
 	if t.address.isLost.Load() {
-		return time.Now(), nil // the packet gets lost
+		return time.Now(), nil
 	}
 	return t.Transport.WriteToAddress(b, to)
 }

@@ -16,12 +16,11 @@ import (
 	"parking/repl/settings"
 )
 
-// askTimeout limits how long Ask waits for an answer. The command story may need half of this time, because the node
-// waits for the histories of other nodes.
+// askTimeout is generous because "story" can spend half of it collecting other nodes' histories.
 const askTimeout = time.Minute
 
-// Ask runs a command on all nodes that FindNodes finds, at the same time, and returns the first answer. So it doesn't
-// wait for a paused node of the same lot. If there are several lots, all but one must refuse the command.
+// Ask runs command concurrently on the nodes that [FindNodes] matches and returns the first answer, so a paused node
+// doesn't hold it up. If the nodes belong to several lots, Ask fails unless the other lots refuse the command.
 func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (answer string, err error) {
 	nodes, err := FindNodes(env, name, cluster)
 	if err != nil {
@@ -46,7 +45,6 @@ func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (
 		"or choose a node: %s %s", command, env.ProgramName(), choose)
 }
 
-// A reply is the answer of one of several nodes.
 type reply struct {
 	from discover.LiveNode
 	text string

@@ -19,9 +19,9 @@ import (
 	"parking/repl/settings"
 )
 
-// OpenPage opens the live page at an address that the caller has printed, as OpenBrowser does. The browser gets a ticket
-// in place of the key. A file with the key would not do: a browser from snap may read neither the runtime directory nor
-// the temporary one.
+// OpenPage is like [OpenBrowser] for the live page. It swaps the key in address for a ticket, to keep the key off the
+// browser's command line. Passing the key in a file isn't an option, because a browser installed as a snap can read
+// neither the runtime directory nor the temporary one.
 func OpenPage(ctx context.Context, env settings.Env, address string) {
 	if browserCommand(env) == nil {
 		return
@@ -36,8 +36,8 @@ func OpenPage(ctx context.Context, env settings.Env, address string) {
 	OpenBrowser(env, withTicket)
 }
 
-// OpenBrowser opens an address if the user has a terminal and a browser. Every user of this host can read the address in
-// the browser's command line. The caller prints an address, too, so an error does not matter.
+// OpenBrowser opens address if the user has a terminal and a browser. It is best effort, so the caller should also print
+// the address. Any local user can see it on the browser's command line.
 //
 // The address replaces %s in the browser's command, or is appended if there is no %s.
 func OpenBrowser(env settings.Env, address string) {

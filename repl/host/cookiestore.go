@@ -11,16 +11,16 @@ import (
 	"parking/repl/settings"
 )
 
-// A cookieStore writes a new cookie to the cookie file, so that the next start of this node uses it. If the cookie
-// comes from the setting "cookie" instead, the user must replace it. cookieStore implements node.CookieStore.
+// A cookieStore is a [node.CookieStore] that saves a rotated cookie to the cookie file for the node's next start. If the
+// cookie was given directly as a setting, there is nowhere to save it, and the user has to update the setting.
 type cookieStore struct {
-	source string // where the cookie comes from: a flag, an environment variable or a file
-	path   string // the cookie file; empty if the cookie comes from the setting "cookie"
-	secret string // the last cookie that this node has read from the cookie file or written to it
+	source string // the flag, environment variable or file that supplied the cookie
+	path   string // the cookie file, or "" if there is none
+	secret string // the cookie that this node loaded at startup or last saved
 	note   func(text string)
 }
 
-// openCookie reads the node's cookie and derives the keys from it. If the cookie file is missing, it creates one.
+// openCookie reads the node's cookie and derives its keys. It creates the cookie file if necessary.
 func openCookie(s *settings.Settings, note func(text string)) (*cookieStore, *cookie.Keys, error) {
 	if s.UsesCookieSetting() {
 		store := &cookieStore{source: s.Sources["cookie"], note: note}
@@ -48,26 +48,25 @@ func openCookie(s *settings.Settings, note func(text string)) (*cookieStore, *co
 	return store, keys, err
 }
 
-// noteInvisibleCharacters prints a note if the cookie has a part that users overlook when they copy it, such as a blank
-// at its end.
+// noteInvisibleCharacters warns about characters that are easy to miss when copying a cookie, such as a trailing space.
 func (s *cookieStore) noteInvisibleCharacters(where, text string) {
 	if what := cookie.Caution(text); what != "" {
 		s.note(fmt.Sprintf("note: the cookie %s %s", where, what))
 	}
 }
 
-// Source implements node.CookieStore. It names the place of the cookie in messages for the user.
+// Source says where the cookie came from, for use in messages.
 func (s *cookieStore) Source() string { return s.source }
 
-// Check implements node.CookieStore. It returns an error if this process cannot write the cookie file.
+// Check returns an error if Keep wouldn't be able to save text.
 func (s *cookieStore) Check(text string) error {
 	if current, err := cookie.Read(s.path); err == nil && cookie.Same(current, text) {
-		return nil // the user or another node that uses the same file has already written the new cookie
+		return nil // already written by the user, or by a node that shares the file
 	}
 	return s.explainWriteError(cookie.Replaceable(s.path))
 }
 
-// Keep implements node.CookieStore. It writes the new cookie to the cookie file.
+// Keep writes the new cookie to the cookie file.
 func (s *cookieStore) Keep(text string) error {
 	if err := cookie.Replace(s.path, s.secret, text); err != nil {
 		return s.explainWriteError(err)
@@ -76,8 +75,8 @@ func (s *cookieStore) Keep(text string) error {
 	return nil
 }
 
-// explainWriteError converts an error about the cookie file into an error that says where the user must put the new
-// cookie. If err is nil, the result is nil too, unless this node has no cookie file.
+// explainWriteError turns err into advice on where to put the new cookie. A node without a cookie file needs that advice
+// even if err is nil.
 func (s *cookieStore) explainWriteError(err error) error {
 	errno, isErrno := errors.AsType[syscall.Errno](err)
 	switch {
@@ -88,12 +87,12 @@ func (s *cookieStore) explainWriteError(err error) error {
 	case errors.Is(err, unix.EROFS):
 		return fmt.Errorf("before its next start, put the new cookie into the source of the mount %s, such as a Secret", s.path)
 	case isErrno:
-		err = errno // leave out the path, because the message below contains it
+		err = errno // don't repeat the path
 	}
 	return fmt.Errorf("put the new cookie into %s before its next start: %w", s.path, err)
 }
 
-// Load implements node.CookieStore. It reads the cookie file again, which the user may have changed.
+// Load rereads the cookie file, which the user may have edited.
 func (s *cookieStore) Load() (string, error) {
 	if s.path == "" {
 		return "", errors.New("this node's cookie is not from a file")

@@ -13,7 +13,7 @@ import (
 	"parking/repl/settings"
 )
 
-// A refusedLotError means that a node cannot open what --data holds under its name. Another name may work.
+// A refusedLotError means that the node can't open its existing directory under --data. Another name may work.
 type refusedLotError struct{ error }
 
 func (e refusedLotError) Unwrap() error { return e.error }
@@ -23,9 +23,9 @@ func isRefusedLot(err error) bool {
 	return ok
 }
 
-// mayStartOver reports whether a node that can't open the lot of s.Name may start a new one under another name. A damaged
-// or locked lot is probably the one that the user means, and an empty one would hide the problem. A script also fails
-// for the default name, because nobody may be reading its notes.
+// mayStartOver reports whether a node that can't open s.Name's lot may start an empty one under another name. Only a
+// foreign lot, such as another cluster's, qualifies. A damaged or locked lot is probably the one that the user wants, and
+// an empty one would hide the problem. Without a prompt, larry's lot never qualifies, since the note may go unread.
 func mayStartOver(s *settings.Settings) bool {
 	parent, _ := s.Expand(s.Data)
 	isForeign := slices.Contains(disk.ForeignLots(parent, s.Cluster, s.Ledger), s.Name)
@@ -35,20 +35,20 @@ func mayStartOver(s *settings.Settings) bool {
 	return s.Interactive() || !isDefaultName(s.Name)
 }
 
-// checkData returns an error if the node has no directory in --data, and could not create one.
+// checkData returns an error if the node's data directory neither exists nor can be created.
 func checkData(s *settings.Settings) error {
 	path, err := s.DataDir()
 	if path == "" || disk.HasJournal(path) {
 		return err
 	}
-	if parent := filepath.Dir(path); disk.HasJournal(parent) { // status shows this path, so users copy it
+	if parent := filepath.Dir(path); disk.HasJournal(parent) { // "status" prints this path, so users paste it
 		return fmt.Errorf("%s is a single node's directory, but --data expects its parent; pass --data %s",
 			parent, filepath.Dir(parent))
 	}
 	return disk.CheckCreatable(path)
 }
 
-// openData opens and locks the directory of the flag --data, if the user has given this flag.
+// openData opens and locks the node's data directory, if --data is set.
 func (h *Node) openData() (err error) {
 	path, _ := h.settings.DataDir() // checkData reports the error
 	if err := checkData(h.settings); err != nil || path == "" {
@@ -62,7 +62,7 @@ func (h *Node) openData() (err error) {
 	return h.wrapDataError(err)
 }
 
-// wrapDataError marks an error from opening the node's directory as a refusedLotError, unless the directory is new.
+// wrapDataError wraps a non-nil err in a refusedLotError if the node's data directory already existed.
 func (h *Node) wrapDataError(err error) error {
 	if err != nil && h.hadData {
 		return refusedLotError{err}
@@ -70,8 +70,8 @@ func (h *Node) wrapDataError(err error) error {
 	return err
 }
 
-// DataLine says which directory this node has read or created, and how many vehicles were in it. It returns "" without
-// --data. Call it before Start.
+// DataLine returns a message saying which data directory the node opened or created, and how many vehicles it held. It
+// returns "" without --data. Call it before [Node.Start].
 func (h *Node) DataLine() string {
 	if h.data == nil {
 		return ""
@@ -86,16 +86,15 @@ func (h *Node) DataLine() string {
 	return line
 }
 
-// idleLots returns the names of the other nodes that have a lot beside that of this node, but do not run on this
-// host.
+// idleLots returns the names of the other lots under --data whose nodes aren't running on this host.
 func (h *Node) idleLots() []string {
-	running, _ := discover.List(h.directory.path) // after an error, the line only has a needless hint
+	running, _ := discover.List(h.directory.path) // at worst, the user gets an unnecessary hint
 	return slices.DeleteFunc(storedLots(h.settings), func(name string) bool {
 		return name == h.Name() || slices.ContainsFunc(running, func(n discover.LiveNode) bool { return n.Name == name })
 	})
 }
 
-// storedLots returns the names under which the directory of --data has lots.
+// storedLots returns the names of the nodes that have a lot under --data.
 func storedLots(s *settings.Settings) []string {
 	parent, _ := s.Expand(s.Data) // openData reports the error
 	return disk.Lots(parent)

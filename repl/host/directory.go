@@ -15,18 +15,19 @@ import (
 	"parking/repl/settings"
 )
 
-// The type directory finds the other nodes of this cluster on this host. It implements node.Directory.
+// A directory implements [node.Directory] on top of the runtime directory, through which the nodes on a host find each
+// other.
 type directory struct {
-	*discover.Reservation // reserves this node's name
+	*discover.Reservation // holds this node's name
 	path                  string
 	env                   settings.Env
 	note                  func(text string)
 
 	mu           sync.Mutex
 	ownID        discover.ID
-	accepted     []string             // fingerprints of other cookies that this node accepts
-	notedNodes   map[discover.ID]bool // nodes about which Neighbours has already printed a note
-	mayBootstrap bool                 // if the next call of Neighbours finds nobody, this node begins a lot of its own
+	accepted     []string             // fingerprints of the other cookies accepted during a rotation
+	notedNodes   map[discover.ID]bool // foreign nodes that have already been reported
+	mayBootstrap bool                 // the node starts a new lot if the next Neighbours call finds nobody
 }
 
 // reserveName claims s.Name in the runtime directory, and warns if other users could tamper with the files there.
@@ -49,7 +50,7 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 		e.Ledger = s.Ledger
 		e.IsApart = !s.JoinLocal
 	})
-	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is open to all, but only the pod sees it
+	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is world-writable, but private to its pod
 		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
 	}
 	return &directory{
@@ -63,15 +64,15 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 	}, nil
 }
 
-// id returns the present ID of this node. Its fingerprint changes with the cookie.
+// id returns the node's current ID. The fingerprint changes when the cookie is rotated.
 func (d *directory) id() discover.ID {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.ownID
 }
 
-// Accept implements node.Directory. It also shows the other nodes of this host which cookie this node uses now, and
-// which cookies are retired.
+// Accept records which cookies the node accepts, with the one in use first, and which are retired. It publishes both to
+// the other local nodes.
 func (d *directory) Accept(fingerprints, retired []string) error {
 	d.Describe(func(e *discover.LiveNode) { e.Second = strings.Join(fingerprints[1:], "") })
 	err := d.ChangeCookie(fingerprints[0], retired)
@@ -82,9 +83,8 @@ func (d *directory) Accept(fingerprints, retired []string) error {
 	return err
 }
 
-// Neighbours implements node.Directory. It prints a note about each node that belongs to another cluster or has another
-// cookie. It returns an error if the other nodes of the cluster have a new cookie and this node still has the old
-// cookie.
+// Neighbours returns the other local nodes in this cluster. It reports each node with a different cluster name or cookie
+// once, and returns an error if this node's cookie has been rotated out.
 func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	entries, err := discover.List(d.path)
 	d.mu.Lock()
@@ -120,8 +120,8 @@ func neighbourOf(e discover.LiveNode) node.Neighbour {
 	return node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger}
 }
 
-// noteForeignNode prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its
-// own beside the stranger, the user has probably forgotten a flag, and changes would go to the wrong lot.
+// noteForeignNode reports a local node with a different cluster name or cookie. If this node is about to start its own
+// lot, the user probably forgot a flag and would make changes to the wrong lot, so the note also explains how to join.
 func (d *directory) noteForeignNode(stranger discover.ID, willBootstrap bool) {
 	difference := "with another cookie"
 	remedy := "the same --cookie or --cookie-file"

@@ -15,8 +15,8 @@ import (
 	"parking/repl/settings"
 )
 
-// StreamEvents prints all events of a node until ctx ends. It returns nil if the node has left the cluster in good
-// order, or if nobody reads the output any more.
+// StreamEvents prints a local node's events until ctx is done. It returns nil if the node leaves gracefully or the reader
+// of standard output goes away.
 func StreamEvents(ctx context.Context, t settings.TerminalFlags, name, cluster string) error {
 	isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
 	opt, err := t.RenderOptions(isTerminal)
@@ -55,9 +55,8 @@ func StreamEvents(ctx context.Context, t settings.TerminalFlags, name, cluster s
 	return err
 }
 
-// awaitReaderGone waits until nobody can read f any more, because the other end of a pipe or the window of a terminal
-// was closed. Without this function, StreamEvents would notice a closed pipe only when it prints the next event.
-// awaitReaderGone returns false if the system cannot report that the reader is gone.
+// awaitReaderGone blocks until the other end of f, a pipe or a terminal, is closed. A writer would otherwise only find
+// out on its next write. It returns false if f can't be polled.
 func awaitReaderGone(f *os.File) bool {
 	for {
 		fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLHUP}} // without POLLHUP, macOS reports nothing

@@ -18,8 +18,7 @@ import (
 	"parking/repl/settings"
 )
 
-// DialNode connects to a node that runs on this host, and waits until it accepts commands. A timeout of 0 means no
-// limit.
+// DialNode connects to a local node and waits until it is ready for commands. A zero timeout means no limit.
 func DialNode(
 	ctx context.Context, env settings.Env, name, cluster string, timeout time.Duration,
 ) (*attach.Client, discover.LiveNode, error) {
@@ -44,12 +43,12 @@ func dialReady(ctx context.Context, e discover.LiveNode, timeout time.Duration) 
 }
 
 const (
-	AttachTimeout = 30 * time.Second       // longest wait for a node to become ready; a prompt waits without a limit
-	attachPoll    = 200 * time.Millisecond // interval at which attach asks whether the node is ready
+	AttachTimeout = 30 * time.Second // how long non-interactive clients wait for a node to be ready
+	attachPoll    = 200 * time.Millisecond
 )
 
-// awaitReady waits until the named node accepts commands, and prints the reason for a delay. The function waitsFor
-// returns this reason, or "" if the node is ready. A timeout of 0 means no limit.
+// awaitReady polls waitsFor until it returns "", which means that the node is ready. Any other result is the reason for
+// the delay, and is printed at most every five seconds. A zero timeout means no limit.
 func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, error), name string,
 	timeout time.Duration, remarks io.Writer) error {
 	waiting := "waiting (press Ctrl-C to cancel)"
@@ -58,7 +57,7 @@ func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, err
 	if timeout > 0 {
 		waiting = fmt.Sprintf("waiting for up to %v", timeout)
 		var cancel context.CancelFunc
-		call, cancel = context.WithTimeout(ctx, timeout) // needed because a paused node never answers
+		call, cancel = context.WithTimeout(ctx, timeout) // a paused node never answers
 		defer cancel()
 	}
 	var printed string
@@ -83,9 +82,8 @@ func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, err
 	return ctx.Err()
 }
 
-// FindNodes returns the nodes on this host with the given name and cluster. An empty name or cluster matches every
-// node. FindNodes returns an error if no node matches, if the matching nodes belong to several clusters, or if
-// several nodes have the name.
+// FindNodes returns the local nodes with the given name and cluster, either of which may be empty to match any. It fails
+// if nothing matches, if the matches span several clusters, or if the name is ambiguous.
 func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNode, err error) {
 	all, err := RunningNodes(env)
 	if err != nil {
@@ -151,7 +149,7 @@ func formatNodeNames(entries []discover.LiveNode) string {
 	return strings.Join(names, ", ")
 }
 
-// RunningNodes returns all nodes that run on this host.
+// RunningNodes returns every node registered in the runtime directory.
 func RunningNodes(env settings.Env) ([]discover.LiveNode, error) {
 	dir, _, err := env.RuntimeDir()
 	if err != nil {

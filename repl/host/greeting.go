@@ -13,7 +13,8 @@ import (
 	"parking/repl/settings"
 )
 
-// GreetingText describes the node, its members and the gates. At a terminal it also suggests the next commands.
+// GreetingText returns the startup banner, which lists the node, its peers and the gates. On a terminal it also suggests
+// what to do next.
 func GreetingText(h *Node, s *settings.Settings) string {
 	n := h.Node
 	width := 0
@@ -35,7 +36,7 @@ func GreetingText(h *Node, s *settings.Settings) string {
 	}
 	switch {
 	case h.pageAddress == "":
-	case s.Interactive() && !s.IsSet("ui"): // an audience may see the first screen, and the address contains the key
+	case s.Interactive() && !s.IsSet("ui"): // the address contains the key, and this screen may be projected
 		lines = append(lines, `Type "ui" to get the live page's address.`)
 	default:
 		lines = append(lines, "live page "+h.pageAddress)
@@ -47,8 +48,8 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		addCommand(s.Invitation(at))
 	}
 	if s.Interactive() {
-		// On a network, a name may be another computer's by the time that somebody types the command. So the new node
-		// chooses, unless it would inherit this one's name from a file or a variable.
+		// On a network, another machine may take the suggested name before the command is run. Let the new node pick its
+		// own there, unless it would inherit this node's name from a file or the environment.
 		var name, addr string
 		wouldInheritName := s.IsSet("sname") && !s.OnCommandLine("sname")
 		if h.Address.ip.IsLoopback() || wouldInheritName {
@@ -66,7 +67,7 @@ func GreetingText(h *Node, s *settings.Settings) string {
 	return strings.Join(lines, "\n")
 }
 
-// abbreviateNames returns the first eight names as text, followed by the number of the remaining names.
+// abbreviateNames lists up to eight names and counts the rest.
 func abbreviateNames(names []string) string {
 	if more := len(names) - 8; more > 0 {
 		return strings.Join(names[:8], " ") + fmt.Sprintf(" and %d more", more)

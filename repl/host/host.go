@@ -1,5 +1,11 @@
-// Package host runs a node as a process of this host: with its files, its address, its log, and servers for terminals,
-// browsers and monitoring programs. It also finds the nodes that run on this host.
+// Package host runs a node as an operating system process, and finds the other nodes on the same machine.
+//
+// Package node is handed its network, storage and neighbours. Start with [New] in host.go, which supplies the real ones,
+// and [Node.Start], which adds the servers for "parking attach", the live page and metrics. A node without --sname first
+// goes through [RunUnderFreeName].
+//
+// Each node registers itself and a Unix socket in the runtime directory (see [discover]). Subcommands look nodes up there
+// with [FindNodes]. A prompt uses [ConnectHere] to resolve a prefix such as "gary>" to a node in its own lot.
 package host
 
 import (
@@ -36,36 +42,36 @@ import (
 	"parking/repl/settings"
 )
 
-// A Node is a node.Node with its files, sockets and servers on this host.
+// A Node is a [node.Node] together with its files, sockets and servers.
 type Node struct {
 	*node.Node
 	Program
 	settings    *settings.Settings
-	fingerprint string // identifies the cookie with which this node has started
+	fingerprint string // of the cookie that the node started with
 	log         *slog.Logger
 	Engine      *repl.Engine
 	directory   *directory
-	socket      *attach.Socket // accepts connections from parking attach
-	historyLock io.Closer      // keeps the history directory locked until the process ends
+	socket      *attach.Socket // for "parking attach"
+	historyLock io.Closer      // held until the process exits; see lockShared
 	data        *disk.Dir      // nil without --data
-	hadData     bool           // the directory of data existed before this start
-	isDataNew   bool           // no earlier process has used data
-	hadLot      bool           // an earlier process has written records to data
+	hadData     bool           // the data directory existed before this start
+	isDataNew   bool           // it had no journal
+	hadLot      bool           // its journal had records
 	Address     *addressMonitor
-	page        *PageServer // nil if this node has no live page
+	page        *PageServer // nil without a live page
 	pages       *pageKeeper
 	pageAddress string
-	Web         *webServer // serves probes and metrics; nil if this node has none
+	Web         *webServer // serves probes and metrics; may be nil
 }
 
-// New reserves the node's name on this host and creates the node, but does not start it. It passes all messages
-// for the user to the function note. If ctx ends, the DNS look-ups of the node also end.
+// New reserves the node's name, opens its files and ports, and builds the node without starting it. Messages for the user
+// go to note. ctx bounds the DNS lookups that determine the node's address.
 func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger, note func(string)) (_ *Node, err error) {
 	cookies, keys, err := openCookie(s, note)
 	if err != nil {
 		return nil, err
 	}
-	debug.FreeOSMemory() // cookie.Derive has used 19 MiB, which an idle process would keep for minutes
+	debug.FreeOSMemory() // an idle process would hold on to cookie.Derive's 19 MiB for minutes
 	local, err := reserveName(s, keys.Fingerprint(), note)
 	if err != nil {
 		return nil, err
@@ -119,7 +125,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, h.wrapDataError(err)
 	}
 	if s.Scripted() && !s.IsSet("bind") {
-		// If the --join node is down on this machine, the script has just taken its port, and would run on an empty lot.
+		// If the --join node is local and down, the script may have taken its port. Joining itself would yield an empty lot.
 		join.RequirePeer(h.Joiner)
 	}
 	if err = h.updateFallback(note); err != nil {
@@ -182,7 +188,7 @@ func (h *Node) nodeConfig() node.Config {
 	return cfg
 }
 
-// release lets another process use the node's data and the node's name.
+// release unlocks the node's data directory and name.
 func (h *Node) release() error {
 	if h.data != nil {
 		_ = h.data.Close()
@@ -190,8 +196,8 @@ func (h *Node) release() error {
 	return h.directory.Release()
 }
 
-// lockShared creates a directory if necessary, and holds a shared lock on it until the caller closes the result. The
-// lock keeps systemd-tmpfiles from deleting files that look old because nodes write them through mapped memory.
+// lockShared creates dir if necessary and takes a shared lock on it, which closing the result releases. The lock stops
+// systemd-tmpfiles from deleting files that look stale because they are written through mmap.
 func lockShared(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -203,8 +209,8 @@ func lockShared(dir string) (io.Closer, error) {
 	return f, os.NewSyscallError("lock "+dir, mapped.Flock(f, syscall.LOCK_SH|syscall.LOCK_NB))
 }
 
-// Start runs the node and its servers until ctx ends or one of them fails. Then the context life ends, and the node
-// leaves the cluster. The function wait waits for the end of the node and its servers, and frees the node's name.
+// Start runs the node and its servers in the background. When ctx is done or one of them fails, life is cancelled and the
+// node leaves the cluster. wait blocks until they have all stopped, and then releases the node's name and data.
 func (h *Node) Start(ctx context.Context) (life context.Context, wait func() error) {
 	group, life := errgroup.WithContext(ctx)
 	probing, stopProbes := context.WithCancel(context.WithoutCancel(ctx))
@@ -220,7 +226,7 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 		Services: map[string]http.Handler{benchPath: benchService, watchPath: watchService},
 	}
 	group.Go(func() error {
-		defer stopProbes() // not earlier, so that probes can see that the node is leaving
+		defer stopProbes() // keep answering probes while the node leaves
 		return h.Run(life)
 	})
 	group.Go(func() error { return server.Serve(life, h.socket) })
@@ -242,7 +248,7 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 	return life, func() error { return errors.Join(group.Wait(), h.release()) }
 }
 
-// takeOverPages serves the live pages of other nodes on this host after these nodes have ended, until ctx ends.
+// takeOverPages looks for orphaned live pages whenever a member fails or leaves, until ctx is done.
 func (h *Node) takeOverPages(ctx context.Context) {
 	var ended wait.Signal
 	detach := h.Events().Member.Attach(func(e event.MemberChanged) {
@@ -254,7 +260,7 @@ func (h *Node) takeOverPages(ctx context.Context) {
 	h.pages.takeOver(ctx, &ended)
 }
 
-// waitsFor returns the reason why the node cannot run commands yet, or "" if the node is ready.
+// waitsFor says why the node can't run commands yet, or returns "" if it can.
 func (h *Node) waitsFor() string {
 	select {
 	case <-h.Ready():
@@ -265,8 +271,8 @@ func (h *Node) waitsFor() string {
 	}
 }
 
-// LimitCores lets a node with the laptop profile use a third of the processor cores, because usually three nodes share
-// a laptop. Fewer threads also reduce the load of an idle node. The variable GOMAXPROCS overrides this limit.
+// LimitCores restricts a node with the laptop profile to a third of the cores, unless GOMAXPROCS is set. A laptop
+// typically runs three nodes, and fewer threads also use less CPU when idle.
 func LimitCores(s *settings.Settings) {
 	if s.Profile == string(node.Laptop) && s.Get("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(max(1, runtime.GOMAXPROCS(0)/3))

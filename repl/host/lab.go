@@ -18,9 +18,9 @@ import (
 	"parking/repl/settings"
 )
 
-// RunLab starts the nodes in tmux. If the user runs parking lab outside tmux, RunLab also shows the nodes until the
-// user detaches the terminal or the nodes have left. Meanwhile, onExit has a function that restores the terminal. The
-// nodes keep running after this process has ended.
+// RunLab starts the named nodes in tmux, where they outlive this process. If it is called outside tmux, it also attaches
+// to them, and returns when the user detaches or the nodes exit. While attached, onExit holds a function that restores
+// the terminal.
 func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, onExit *atomic.Pointer[func()]) error {
 	path, err := exec.LookPath("tmux")
 	if err != nil {
@@ -28,7 +28,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		return printStartCommands(s, why, names, flags)
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) || !term.IsTerminal(int(os.Stdout.Fd())) {
-		for i, f := range flags { // hide the cookie, because the output may go to a log
+		for i, f := range flags { // mask the cookie, since the output may be logged
 			if strings.HasPrefix(f, "--cookie=") {
 				flags[i] = "--cookie=" + settings.MaskedCookie
 			}
@@ -52,13 +52,13 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		return err
 	}
 	isRunning := func(name string) bool {
-		nodes, _ := RunningNodes(s.Env) // after an error, the nodes of the lab report it
+		nodes, _ := RunningNodes(s.Env) // the lab's nodes will report the error
 		id := discover.ID{Name: name, Cluster: s.Cluster, Fingerprint: keys.Fingerprint()}
 		return slices.ContainsFunc(nodes, func(n discover.LiveNode) bool { return n.ID == id })
 	}
 	if i := slices.IndexFunc(names, isRunning); i >= 0 {
 		attach := s.ProgramName() + " attach " + names[i]
-		if _, err := FindNode(s.Env, names[i], ""); err != nil { // another cluster also has a node with this name
+		if _, err := FindNode(s.Env, names[i], ""); err != nil { // the name alone is ambiguous
 			attach += " --cluster " + s.Cluster
 		}
 		return fmt.Errorf("%s is already running in cluster %s; to open a prompt on it, run: %s", names[i], s.Cluster, attach)
@@ -86,7 +86,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 	return nil
 }
 
-// printStartCommands prints why the lab cannot start, and shell commands that start the same nodes without tmux.
+// printStartCommands explains why the lab can't start, and how to start the same nodes by hand.
 func printStartCommands(s *settings.Settings, why string, names, flags []string) error {
 	fmt.Fprintf(os.Stderr, "parking: %s; to start the nodes by hand, run each command in its own terminal:\n", why)
 	for _, name := range names {

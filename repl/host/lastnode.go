@@ -24,7 +24,7 @@ func (h *Node) UnsavedVehicles() (vehicles int, digest string) {
 	return r.Spaces.Taken, fmt.Sprintf("%x", r.Digest[:])
 }
 
-// isLotCopied reports whether the members that answer have this node's whole lot, or will get it when the node leaves.
+// isLotCopied reports whether the responsive members have this node's whole lot, or will receive it when the node leaves.
 func (h *Node) isLotCopied() bool {
 	survivors, hasSuccessor := join.FindCopies(h.Joiner)
 	if hasSuccessor || replicate.IsCopied(h.Replicator, survivors) {
@@ -34,19 +34,19 @@ func (h *Node) isLotCopied() bool {
 	if status.Ledger != consensus.Name {
 		return false
 	}
-	// Raft's followers confirm nothing to each other. A minority may have an entry in its logs that it can never commit.
+	// Raft followers don't acknowledge entries to each other, and a minority may hold entries that it can never commit.
 	return consensus.IsMajority(status.Group, survivors) || join.IsCopied(h.Joiner, survivors)
 }
 
-// LossLine says that the lot has ended with this node, or returns "". Call it after the node has left, because nodes that
-// leave together still count on each other before.
+// LossLine returns a warning if the lot was lost with this node, and "" otherwise. Call it after the node has left. Until
+// then, nodes that leave together each count on the other's copy.
 func (h *Node) LossLine() string {
 	vehicles, _ := h.UnsavedVehicles()
 	if vehicles == 0 {
 		return ""
 	}
 	line := fmt.Sprintf("%s was the last node, so the lot with %s is gone", h.Name(), repl.Count(vehicles, "vehicle"))
-	var failed []string // behind a partition, they still have a copy
+	var failed []string // if they are only partitioned, they still have a copy
 	for _, m := range h.Members() {
 		if m.Status == member.Failed {
 			failed = append(failed, m.Name)

@@ -17,9 +17,10 @@ import (
 	"parking/repl/settings"
 )
 
-// listenForNodes listens for other nodes. If the user has not chosen a port, it tries NetworkPort, then lastPort, and
-// then any free port. It omits NetworkPort if only this host can reach the node. lastPort is the port of this node's
-// previous process, so the other nodes find the node there again.
+// listenForNodes opens the port for cluster traffic. Unless the user chose one, it tries these in order:
+//   - the well-known settings.NetworkPort, except on loopback
+//   - lastPort, where peers last saw a node with this name
+//   - any free port
 func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t member.Transport, err error) {
 	ports := []int{s.Port}
 	if s.Port == 0 {
@@ -43,8 +44,8 @@ func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t mem
 	return t, nil
 }
 
-// listenAddress returns the address that the user has set, or else an address at which other nodes can reach this
-// host. It parses --bind again, because the address of an interface can change.
+// listenAddress returns the configured address, or else one that the node's peers can reach. It reparses --bind on each
+// call, because an interface's address can change.
 func listenAddress(ctx context.Context, s settings.Settings, local *directory) (netip.Addr, error) {
 	if err := cmp.Or(s.ParseBind(), s.ParsePodIP()); err != nil || s.IsAddressSet() {
 		return s.Addr, err
@@ -52,8 +53,8 @@ func listenAddress(ctx context.Context, s settings.Settings, local *directory) (
 	return addressReachableFrom(peerAddrs(ctx, &s, local), member.SourceAddr), nil
 }
 
-// peerAddrs returns the IP addresses of the nodes that this node will join. It ignores errors, because the node repeats
-// the search after its start and reports errors then.
+// peerAddrs returns the IP addresses of the nodes that this node will join. It is best effort: the node repeats these
+// lookups when it starts, and reports any errors then.
 func peerAddrs(ctx context.Context, s *settings.Settings, local *directory) (addrs []netip.Addr) {
 	peers := slices.Clone(s.Join)
 	if s.JoinLocal {
@@ -68,15 +69,14 @@ func peerAddrs(ctx context.Context, s *settings.Settings, local *directory) (add
 	}
 	for _, p := range peers {
 		host, _, _ := net.SplitHostPort(p)
-		found, _ := dns.Lookup(ctx, host) // if host is an IP address, Lookup returns it unchanged
+		found, _ := dns.Lookup(ctx, host) // accepts IP addresses too
 		addrs = append(addrs, found...)
 	}
 	return addrs
 }
 
-// addressReachableFrom returns the address at which the peers can reach this host. If all peers are on this host, the
-// result is the loopback address. Otherwise it is the local address of the route to a peer, which the function source
-// finds.
+// addressReachableFrom returns the source address of the route to the first routable peer, or a loopback address if there
+// is no such peer.
 func addressReachableFrom(peers []netip.Addr, source func(to netip.Addr) (netip.Addr, error)) netip.Addr {
 	for _, p := range peers {
 		if p.IsLoopback() || p.IsUnspecified() || settings.IsLinkLocal(p) {
@@ -92,10 +92,10 @@ func addressReachableFrom(peers []netip.Addr, source func(to netip.Addr) (netip.
 	return settings.Loopback
 }
 
-// errInUse is a part of the error of listenAt if another listener has the port.
+// errInUse is wrapped by listenAt when the port is taken.
 var errInUse = errors.New("already in use")
 
-// listenAt listens at an address that the user can set by a flag.
+// listenAt is like listenTCP, but its errors tell the user which flag to change.
 func listenAt(flag string, at netip.AddrPort) (net.Listener, error) {
 	l, err := listenTCP(at)
 	switch {

@@ -14,7 +14,7 @@ import (
 	"parking/repl/settings"
 )
 
-// LogEvents logs the node's events until the node has ended.
+// LogEvents logs a node's events until the node stops.
 func LogEvents(log *slog.Logger, events *node.Subscription) {
 	for {
 		batch, missed := events.Next(context.Background())
@@ -52,11 +52,11 @@ func LogEvents(log *slog.Logger, events *node.Subscription) {
 	}
 }
 
-// LogReadiness logs that a node answers commands. If its readiness probe still fails, the line says why, and LogReadiness
-// blocks until it can log that the probe succeeds, or until ctx ends.
+// LogReadiness logs that n accepts commands. If /readyz is still failing, it includes the reason, and then blocks until
+// it can log that the probe passes or ctx is done.
 func LogReadiness(ctx context.Context, log *slog.Logger, n *node.Node) {
 	attrs := []any{"addr", n.Addr()}
-	// The first node of a cluster does not log its gates here, because its next log line is about them.
+	// A cluster's first node omits the gates here, because it logs them next anyway.
 	if joined := OtherMembers(n); len(joined) > 0 {
 		attrs = append(attrs, "joined", joined, "gates", repl.GatesLine(n))
 	}
@@ -75,8 +75,8 @@ func LogReadiness(ctx context.Context, log *slog.Logger, n *node.Node) {
 
 const maxBufferedLines = 1000
 
-// A logBuffer writes log lines in a separate goroutine, because the goroutines that send gossip also log and must not
-// wait for a blocked terminal. If the buffer is full, it drops lines and counts them.
+// A logBuffer writes log lines asynchronously, so that a blocked terminal can't stall the goroutines that gossip. When it
+// is full, it drops lines and later logs how many.
 type logBuffer struct {
 	to       io.Writer
 	settings *settings.Settings // for the logger that reports dropped lines
@@ -88,7 +88,7 @@ type logBuffer struct {
 	dropped int
 }
 
-// NewLogBuffer returns a buffer that writes to the given writer. The caller must close it.
+// NewLogBuffer returns a non-blocking wrapper around a log's destination. The caller must close it.
 func NewLogBuffer(to io.Writer, s *settings.Settings) *logBuffer {
 	b := &logBuffer{to: to, settings: s, lines: make(chan []byte, maxBufferedLines), done: make(chan struct{})}
 	go func() {
@@ -128,7 +128,7 @@ func (b *logBuffer) droppedLinesReport() []byte {
 	return line.Bytes()
 }
 
-// Close waits up to 200 ms until the goroutine has written all lines.
+// Close flushes the buffer, waiting at most 200 ms.
 func (b *logBuffer) Close() {
 	b.mu.Lock()
 	b.closed = true

@@ -213,7 +213,7 @@ func withoutRepeats(note func(string)) func(string) {
 	}
 }
 
-// listenAsNewcomer listens where the node will, given the addresses of the nodes that it has found without --join.
+// listenAsNewcomer opens the port that the node itself will use. found lists the peers discovered without --join.
 func listenAsNewcomer(ctx context.Context, s settings.Settings, found []string) (_ member.Transport, err error) {
 	s.Join = slices.Concat(s.Join, found)
 	s.JoinLocal = false
@@ -224,7 +224,7 @@ func listenAsNewcomer(ctx context.Context, s settings.Settings, found []string) 
 	return listenForNodes(&s, 0, slog.New(slog.DiscardHandler))
 }
 
-// checkWebPorts returns an error if the node could not listen at the addresses that the user has given in --ui and --metrics.
+// checkWebPorts returns an error if an explicit --ui or --metrics address is unavailable.
 func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
 	ports := []struct {
 		flag string
@@ -237,20 +237,21 @@ func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
 		if !s.IsSet(p.flag) || !p.addr.IsValid() {
 			continue
 		}
-		if len(overlapping(pages.records(), p.addr)) > 0 { // a stand-in gives its port back
+		if len(overlapping(pages.records(), p.addr)) > 0 { // a stand-in would hand the port back
 			continue
 		}
 		l, err := listenAt(p.flag, p.addr)
 		if err != nil {
 			return err
 		}
-		defer l.Close() // not earlier, because both flags may name one port
+		defer l.Close() // keep it open, in case both flags give the same port
 	}
 	return nil
 }
 
-// mustJoin reports whether the node starts only if the nodes in --join answer. A node that has the name of its lot need
-// not wait, unless that is larry, which the node in --join probably has.
+// mustJoin reports whether the node may start only once its --join nodes answer. That is true of a script, and of an
+// unnamed node with a single --join address, which needs the answer to choose a name. The latter needn't wait if it took
+// its name from a stored lot, unless that name is larry, which the --join node probably has too.
 func mustJoin(s *settings.Settings) bool {
 	if s.Scripted() {
 		return true

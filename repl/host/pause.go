@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	stopTimeout  = 500 * time.Millisecond // limits the wait until a process has stopped
-	stopInterval = 20 * time.Millisecond  // before each look at its state; gives all threads time to stop
+	stopTimeout  = 500 * time.Millisecond // how long a process has to react to SIGSTOP
+	stopInterval = 20 * time.Millisecond  // delay before each check, so that all threads have time to stop
 )
 
 // Post implements fault.Board.
@@ -43,9 +43,8 @@ func (d *directory) Everyone() (all []node.Neighbour) {
 	return all
 }
 
-// pauseOrResume returns a function that pauses or resumes the process of a node. While it pauses a process, it holds
-// the lock of the runtime directory. Otherwise it could pause a process that has this lock, and all other nodes would
-// wait for the lock.
+// pauseOrResume returns a function that sends SIGSTOP or SIGCONT. It holds the runtime directory's lock while stopping a
+// process, because a process frozen with that lock would block every other local node.
 func pauseOrResume(dir string) node.Signal {
 	return func(pid int, stop bool) error {
 		if !stop {
@@ -55,8 +54,8 @@ func pauseOrResume(dir string) node.Signal {
 	}
 }
 
-// stopProcess returns when a process has stopped. If that takes too long, it withdraws the signal: the pause of a running
-// process counts as over, so no node would resume a process that stops later.
+// stopProcess sends SIGSTOP and waits for it to take effect. On timeout it sends SIGCONT. Nodes treat a pause as over if
+// the process is running, so nobody would resume a process that stopped late.
 func stopProcess(pid int) error {
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		return err
@@ -67,6 +66,6 @@ func stopProcess(pid int) error {
 			return nil
 		}
 	}
-	_ = syscall.Kill(pid, syscall.SIGCONT) // fails only if the process has ended
+	_ = syscall.Kill(pid, syscall.SIGCONT) // fails only if the process has exited
 	return fmt.Errorf("its process has not reacted to SIGSTOP within %v; try again", stopTimeout)
 }

@@ -6,10 +6,10 @@ import (
 	"runtime/debug"
 )
 
-// A Program gives a node the version of this program, and a function that ends its process.
+// A Program is what a node needs from package main.
 type Program struct {
 	Version string
-	Die     func(why string) // ends this process at once, as kill -9 does, but first prints why if it is not empty
+	Die     func(why string) // prints why, if not empty, and exits abruptly, like kill -9
 }
 
 // Line returns a line such as "parking 1.2.3 (0588681abcde) go1.26 linux/amd64".

@@ -21,8 +21,8 @@ import (
 	"parking/repl/settings"
 )
 
-// restart runs the command restart. If the named node is in the same lab, which is a tmux window with nodes, restart
-// stops the node and starts it again in its pane. Otherwise it returns an error with a command that the user can type.
+// restart implements the "restart" command. It can only restart another node in the same tmux lab, by stopping it and
+// rerunning it in its pane. For any other node, the error tells the user how to do it by hand.
 func (h *Node) restart(ctx context.Context, name string) error {
 	l, panes, err := h.findLab()
 	if err != nil {
@@ -46,7 +46,7 @@ func (h *Node) restart(ctx context.Context, name string) error {
 	return l.Restart(pane)
 }
 
-// findLab returns the lab of this node, and the IDs of its panes by the names of their nodes. Outside a lab, it returns nil.
+// findLab returns the tmux lab that this node runs in, and its pane IDs by node name. Outside a lab, both are nil.
 func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
 	env := h.settings.Env
 	ownPane := env.Get("TMUX_PANE")
@@ -68,8 +68,7 @@ func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
 			continue
 		}
 		pane, pid, name := f[0], f[1], f[2]
-		// TMUX_PANE alone does not prove that this node belongs to a lab, because any program in a pane inherits it.
-		// Therefore the parent of this process must be the shell of the pane.
+		// Every program in a pane inherits TMUX_PANE, so also check that the pane's shell is this process's parent.
 		if pane == ownPane && pid == strconv.Itoa(os.Getppid()) && name == h.Name() {
 			isLab = true
 		}
@@ -81,13 +80,12 @@ func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
 	return l, panes, nil
 }
 
-// isInLab reports whether this node can start other nodes again.
 func (h *Node) isInLab() bool {
 	l, _, _ := h.findLab()
 	return l != nil
 }
 
-// stopNeighbour sends SIGTERM to the node with this name on this host, and waits up to 8 seconds until it has ended.
+// stopNeighbour sends SIGTERM to the named local node, and waits up to 8 seconds for it to exit.
 func (h *Node) stopNeighbour(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, 8*time.Second)
 	defer cancel()
@@ -112,8 +110,8 @@ func (h *Node) stopNeighbour(ctx context.Context, name string) error {
 	return fmt.Errorf(`%s was told to leave and still runs; "kill-node %s" ends it at once`, name, name)
 }
 
-// startError returns the error of the command restart for a node that is not in the same lab. The error contains the
-// shell command that starts the node.
+// startError returns the error for restarting a node outside the lab. For a node other than this one, it includes the
+// shell command to run.
 func (h *Node) startError(ctx context.Context, name string) error {
 	if name == h.Name() {
 		return lot.Refuse(lot.Refused, `%s does not restart itself; type "quit", and start it again as before`, name)

@@ -15,18 +15,19 @@ import (
 	"parking/repl/settings"
 )
 
-// Several lots can share a runtime directory, a cluster name and even the names of their nodes. The cookie tells them
-// apart. A list of members alone would not do, because a node that starts behind a partition is on nobody's list.
+// Several lots can share a runtime directory, a cluster name and even node names, so this file tells them apart first by
+// cookie and then by membership. Membership alone isn't enough: a node that starts behind a partition is on nobody's list.
 
 // isSameCluster reports whether a and b have the same cluster name and the same current cookie.
 func isSameCluster(a, b discover.ID) bool {
 	return a.Cluster == b.Cluster && a.Fingerprint == b.Fingerprint
 }
 
-// sharesCookie reports whether a and b are in one cluster, and one of them uses a cookie that the other knows. The other
-// cookie of an unfinished rotation counts, and so does a replaced one, because a member may have missed the rotation.
+// sharesCookie reports whether a and b have the same cluster name, and one uses a cookie that the other knows. That
+// includes the second cookie of a rotation in progress, and retired cookies, since a member may have missed a rotation.
 func sharesCookie(nodes []discover.LiveNode, a, b discover.LiveNode) bool {
-	knows := func(e discover.LiveNode, cookie string) bool { // a node that started after a rotation goes by the older ones
+	// A node started after a rotation has never seen the old cookie, so consult every node that has its current one.
+	knows := func(e discover.LiveNode, cookie string) bool {
 		return slices.ContainsFunc(append(slices.Clip(nodes), e), func(o discover.LiveNode) bool {
 			hasCookie := o.Second == cookie || slices.Contains(o.Retired, cookie)
 			return isSameCluster(o.ID, e.ID) && hasCookie
@@ -38,14 +39,14 @@ func sharesCookie(nodes []discover.LiveNode, a, b discover.LiveNode) bool {
 	return a.Fingerprint == b.Fingerprint || knows(a, b.Fingerprint) || knows(b, a.Fingerprint)
 }
 
-// isJoined reports whether two nodes that share a cookie are in one lot. They are if either lists the other. Otherwise a
-// partition probably hides them from each other, unless one lists a namesake of the other or has a --discover that keeps
-// it from joining its neighbours.
+// isJoined reports whether two nodes that share a cookie belong to the same lot. They do if either lists the other as a
+// member. If neither does, it assumes a partition, unless one lists the other's name at a different address or was told
+// by --discover not to join local nodes.
 func isJoined(ctx context.Context, a, b discover.LiveNode) bool {
 	if a.PID == b.PID {
 		return true
 	}
-	if a.Ledger != b.Ledger && a.Ledger != "" && b.Ledger != "" { // even if one has the address of the other's dead member
+	if a.Ledger != b.Ledger && a.Ledger != "" && b.Ledger != "" { // even if one reuses the address of the other's dead member
 		return false
 	}
 	isEitherApart := a.IsApart || b.IsApart
@@ -65,7 +66,7 @@ func isJoined(ctx context.Context, a, b discover.LiveNode) bool {
 	return !isSeparate
 }
 
-// membersOf returns the addresses of a node's members, or nothing if the node is paused or older than 0.5.0.
+// membersOf returns a node's member addresses by name, or nil if the node is paused or older than 0.5.0.
 func membersOf(ctx context.Context, e discover.LiveNode) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -87,13 +88,14 @@ func (h *Node) memberAddresses() map[string]string {
 	return addresses
 }
 
-// Entry returns what the runtime directory says about this node.
+// Entry returns the node's entry in the runtime directory.
 func (h *Node) Entry() discover.LiveNode { return h.directory.Entry() }
 
-// connectTimeout limits how long a user at a prompt waits for another node, which can be paused.
+// connectTimeout keeps a prompt from hanging on a node that is paused or not ready.
 const connectTimeout = 3 * time.Second
 
-// ConnectHere returns a function that connects the prompt of the node own to the other nodes of its lot on this host.
+// ConnectHere returns the connector that own's prompt uses for a prefix such as "gary>". It only reaches nodes on this
+// host that belong to own's lot, through their attach sockets.
 func ConnectHere(env settings.Env, own discover.LiveNode) repl.Connector {
 	return func(ctx context.Context, name string) (repl.Session, func(), error) {
 		client, err := dialPeer(ctx, env, own, name)
@@ -107,7 +109,7 @@ func ConnectHere(env settings.Env, own discover.LiveNode) repl.Connector {
 	}
 }
 
-// dialPeer connects to the named node of own's lot. It works even if own is paused.
+// dialPeer connects to the named local node in own's lot. It works even if own is paused.
 func dialPeer(ctx context.Context, env settings.Env, own discover.LiveNode, name string) (*attach.Client, error) {
 	all, err := RunningNodes(env)
 	if err != nil {
@@ -116,7 +118,7 @@ func dialPeer(ctx context.Context, env settings.Env, own discover.LiveNode, name
 	if i := slices.IndexFunc(all, func(e discover.LiveNode) bool { return e.Incarnation == own.Incarnation }); i >= 0 {
 		own = all[i] // its cookie or address may have changed
 	} else {
-		// nodes that have started since its files were removed could not find it
+		// own's files are gone, so nodes that started since then couldn't find it, and may have formed another lot.
 		own.IsApart = true
 		own.Socket = ""
 	}
@@ -147,7 +149,7 @@ func dialPeer(ctx context.Context, env settings.Env, own discover.LiveNode, name
 		why, env.ProgramName(), name)
 }
 
-// FindLot returns the named node and the other nodes of its lot on this host.
+// FindLot returns the named node and the other local nodes in its lot.
 func FindLot(ctx context.Context, env settings.Env, name, cluster string) ([]discover.LiveNode, error) {
 	e, err := FindNode(env, name, cluster)
 	if err != nil {

@@ -12,22 +12,22 @@ import (
 	"syscall"
 )
 
-// These states of proc_pid_stat(5) mean that a thread is stopped.
+// The states of a stopped thread; see proc_pid_stat(5).
 const (
 	stateStopped = 'T'
 	stateTraced  = 't' // replaces stateStopped under a tracer such as strace
 )
 
-// flagExiting is PF_EXITING of <linux/sched.h>. The kernel sets it before the process closes its sockets.
+// flagExiting is PF_EXITING from <linux/sched.h>. The kernel sets it before the process closes its sockets.
 const flagExiting = 0x4
 
-// isStopped reports whether a signal has stopped a process. isKnown is false if /proc does not show it.
+// isStopped reports whether a process is stopped by a signal. isKnown is false if /proc can't be read.
 func isStopped(pid int) (stopped, isKnown bool) {
 	state, isKnown := readState(fmt.Sprintf("/proc/%d/stat", pid))
 	if state != stateTraced {
 		return state == stateStopped, isKnown
 	}
-	// A tracer also stops a thread at each system call. But then other threads of a Go program sleep or run.
+	// A tracer also stops a thread at every system call, so the process only counts as stopped if all its threads are.
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
 	for _, path := range threads {
 		if state, ok := readState(path); ok && state != stateStopped && state != stateTraced {
@@ -38,7 +38,7 @@ func isStopped(pid int) (stopped, isKnown bool) {
 }
 
 // startTime returns when a process started, or "" if it has exited. isKnown is false if /proc can't be read. The time is in
-// ticks since the boot. A wall-clock time, such as gopsutil's, would change whenever the clock is set.
+// ticks since boot, because a wall-clock time such as gopsutil's would shift whenever the clock is set.
 func startTime(pid int) (start string, isKnown bool) {
 	fields, err := readStat(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -52,7 +52,7 @@ func startTime(pid int) (start string, isKnown bool) {
 	return string(ticks), true
 }
 
-// readState returns the state in the stat file of a process or thread.
+// readState returns the state field of a process's or thread's stat file.
 func readState(path string) (state byte, ok bool) {
 	fields, err := readStat(path)
 	if err != nil {

@@ -22,33 +22,34 @@ import (
 )
 
 const (
-	// recordInterval is the interval at which a node checks the record of an open page.
+	// recordInterval is how often a node refreshes the record of an open page.
 	recordInterval = 200 * time.Millisecond
-	// takeoverPeriod is how long a node tries to listen at a port that another node still uses, but is about to close.
+	// takeoverPeriod is how long a node keeps trying to bind a port that another node is about to close.
 	takeoverPeriod = 3 * time.Second
-	// takeoverInterval is the interval between two such attempts.
+	// takeoverInterval is the delay between those attempts.
 	takeoverInterval = 50 * time.Millisecond
 )
 
-// A pageRecord is a file in the runtime directory. It exists while browsers show a page. If the node that serves the
-// page ends, another node of the cluster on this host finds the record, and serves the page at the same port with the
-// same key. So the browsers connect again by themselves.
+// A pageRecord lets a live page fail over. It is stored in the runtime directory while a browser has the page open. If the
+// serving node exits, another local node in the cluster becomes its stand-in: it serves the page on the same port with
+// the same key, and the browsers reconnect on their own.
 type pageRecord struct {
 	discover.ID                // the node that serves the page
 	Port        netip.AddrPort `json:"port"`
 	Key         string         `json:"key"`
-	Tickets     []string       `json:"tickets,omitempty"` // those by which browsers have come in
-	IsStandIn   bool           `json:"standIn"`           // this node has taken the page over from another one
+	Tickets     []string       `json:"tickets,omitempty"` // tickets that browsers have redeemed
+	IsStandIn   bool           `json:"standIn"`           // the serving node took the page over from another
 }
 
-// recordSuffix is the end of a record's file name, which begins with the port.
+// A record's file name is the page's IP:PORT followed by recordSuffix.
 const recordSuffix = ".page"
 
-// A pageKeeper keeps the records of the pages that a node serves, and takes over the pages of other nodes.
+// A pageKeeper maintains the records of a node's pages, and takes over orphaned ones. See Node.listenPage for how it is
+// wired up.
 type pageKeeper struct {
-	dir       string                                       // the runtime directory
-	id        func() discover.ID                           // returns the present ID of this node
-	newServer func(l net.Listener, key string) *PageServer // returns a server for the page of this node
+	dir       string             // the runtime directory
+	id        func() discover.ID // this node's current ID
+	newServer func(l net.Listener, key string) *PageServer
 	log       *slog.Logger
 }
 
@@ -56,10 +57,10 @@ func (k *pageKeeper) path(port netip.AddrPort) string {
 	return filepath.Join(k.dir, port.String()+recordSuffix)
 }
 
-// records returns the records of this cluster by their ports. It removes the records of clusters that have ended. A
-// cluster has ended if all its present nodes started after a node last touched the record.
+// records returns this cluster's page records by address. It also deletes stale records of any cluster. A record is stale
+// if none of its cluster's running nodes had started when it was last touched.
 func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
-	files, _ := os.ReadDir(k.dir) // after an error, the node finds no pages to take over
+	files, _ := os.ReadDir(k.dir) // best effort
 	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return !strings.HasSuffix(f.Name(), recordSuffix) })
 	if len(files) == 0 {
 		return nil
@@ -75,7 +76,7 @@ func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
 		r, touched, err := readRecord(path)
 		isSurvivor := func(n discover.LiveNode) bool { return isSameCluster(n.ID, r.ID) && n.Started.Before(touched) }
 		switch {
-		case err != nil || k.path(r.Port) != path: // another program has written this file
+		case err != nil || k.path(r.Port) != path: // not one of our files
 		case !slices.ContainsFunc(nodes, isSurvivor):
 			_ = os.Remove(path)
 		case isSameCluster(own, r.ID):
@@ -85,8 +86,8 @@ func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
 	return found
 }
 
-// readRecord reads a record, and returns when a node last touched it. It accepts only a file of this user, because
-// everybody who knows the key can control the cluster.
+// readRecord returns a record and its modification time. It rejects other users' files, because anyone who knows the key
+// can control the cluster.
 func readRecord(path string) (r pageRecord, touched time.Time, err error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -104,18 +105,17 @@ func readRecord(path string) (r pageRecord, touched time.Time, err error) {
 	return r, info.ModTime(), err
 }
 
-// listen listens for browsers, as ListenUI does. If browsers still show the page of an earlier node at this port, listen
-// returns the record of that page, so that they go on with this one. If another node has taken the port over, it gives the
-// port back.
+// listen is like [ListenUI], but reclaims the port from a stand-in. If browsers still have an earlier node's page open on
+// that port, it returns that page's record, so that this node can keep serving them.
 func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bool) (l net.Listener, earlier pageRecord, err error) {
 	records := k.records()
-	// A record of this node's earlier process counts, too: its stand-in may have opened the port a moment ago.
+	// Include a record left by this node's previous process: a stand-in may hold the port without having rewritten it yet.
 	standIns := slices.DeleteFunc(overlapping(records, at), func(r pageRecord) bool { return !r.IsStandIn && r.ID != k.id() })
 	l, err = ListenUI(at, isDefault)
 	deadline := time.Now().Add(takeoverPeriod)
 	for errors.Is(err, errInUse) && len(standIns) > 0 && time.Now().Before(deadline) {
 		for _, r := range standIns {
-			_ = os.Remove(k.path(r.Port)) // asks the other node to close the port
+			_ = os.Remove(k.path(r.Port)) // tells the stand-in to close the port
 		}
 		if !wait.For(ctx, takeoverInterval) {
 			break
@@ -129,13 +129,13 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 		if earlier.Key == "" {
 			earlier = r
 		}
-		_ = os.Remove(k.path(r.Port)) // otherwise a stand-in could later open an address that the user has given up
+		_ = os.Remove(k.path(r.Port)) // or a stand-in might later reopen an address that the user has given up
 	}
 	return l, earlier, nil
 }
 
-// overlapping returns the records whose listeners compete with a listener at the given address, sorted by address. Go
-// listens on all addresses of IPv4 and IPv6 for both 0.0.0.0 and [::], and such a listener calls itself [::].
+// overlapping returns the records whose addresses conflict with at, sorted by address. Go treats both 0.0.0.0 and [::] as
+// the dual-stack wildcard, and reports either as [::].
 func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (found []pageRecord) {
 	ip := at.Addr().Unmap()
 	for _, port := range slices.SortedStableFunc(maps.Keys(records), netip.AddrPort.Compare) {
@@ -147,8 +147,8 @@ func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (foun
 	return found
 }
 
-// takeOver serves the pages of other nodes on this host after these nodes have ended. It looks for such pages each time
-// that it gets the signal ended.
+// takeOver tries to become the stand-in for every recorded page whenever ended is signalled, until ctx is done. Whoever
+// binds the port first wins.
 func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -156,23 +156,23 @@ func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	for wait.Until(ctx, next) {
 		next = ended.Next()
 		records := k.records()
-		// A node that leaves closes its port shortly after the other nodes have noticed this. So try several times.
+		// Keep trying, because a leaving node closes its port only after its peers have seen it leave.
 		deadline := time.Now().Add(takeoverPeriod)
 		for len(records) > 0 && time.Now().Before(deadline) && ctx.Err() == nil {
 			for port, r := range records {
 				l, err := listenTCP(port)
 				if err != nil {
-					continue // the node still runs, or another one was faster
+					continue // the owner is still running, or another node won
 				}
 				delete(records, port)
-				if _, err := os.Stat(k.path(port)); err != nil { // a new node needs the port
+				if _, err := os.Stat(k.path(port)); err != nil { // a new node has reclaimed the port
 					_ = l.Close()
 					continue
 				}
 				k.log.Info("this node serves the live page of a node that has ended", "ui", port)
 				p := k.newServer(l, r.Key)
 				p.InheritTickets(r.Tickets)
-				p.MarkUsed() // the browsers need a moment to connect
+				p.MarkUsed() // give the browsers time to reconnect
 				serving.Go(func() { _ = k.serve(ctx, p, true) })
 			}
 			wait.For(ctx, takeoverInterval)
@@ -180,7 +180,7 @@ func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	}
 }
 
-// serve serves a page until ctx ends, and keeps its record. It also ends if maintainRecord does.
+// serve serves p and maintains its record until ctx is done or maintainRecord returns.
 func (k *pageKeeper) serve(ctx context.Context, p *PageServer, isStandIn bool) error {
 	ctx, stop := context.WithCancel(ctx)
 	var keeping sync.WaitGroup
@@ -193,8 +193,8 @@ func (k *pageKeeper) serve(ctx context.Context, p *PageServer, isStandIn bool) e
 	return p.Serve(ctx)
 }
 
-// maintainRecord keeps the record of a page while browsers show the page, until ctx ends. The record of a stand-in ends
-// earlier if no browser shows the page any more, or if a new node has removed the record because it needs the port.
+// maintainRecord keeps p's record on disk whenever a browser has the page open, until ctx is done. For a stand-in, it
+// returns early once the last browser has gone, or a new node has deleted the record to reclaim the port.
 func (k *pageKeeper) maintainRecord(ctx context.Context, p *PageServer, isStandIn bool) {
 	r := pageRecord{Port: netip.MustParseAddrPort(p.Listener.Addr().String()), Key: p.Key(), IsStandIn: isStandIn}
 	path := k.path(r.Port)
@@ -223,7 +223,7 @@ func (k *pageKeeper) maintainRecord(ctx context.Context, p *PageServer, isStandI
 			r.ID = k.id()
 			r.Tickets = tickets
 			content, _ := json.Marshal(r)                        // cannot fail
-			_ = discover.ReplaceFile(path, path+".tmp", content) // without a record, the page works, but nobody takes it over
+			_ = discover.ReplaceFile(path, path+".tmp", content) // best effort: only failover needs the record
 		}
 		wait.For(ctx, recordInterval)
 	}

@@ -14,14 +14,14 @@ import (
 // maxPortAttempts is the number of ports that ListenUI tries before it lets the system choose one.
 const maxPortAttempts = 100
 
-// A PageServer serves a live page at a listener.
+// A PageServer serves a live page over HTTP.
 type PageServer struct {
 	*page.Server
 	*webServer
 }
 
-// NewPageServer returns a server for the live page at the listener l, and the page's address with a new secret key. If l
-// listens on all addresses of this host, the page's address contains the argument host.
+// NewPageServer returns a server for a live page on l, and the page's URL, which contains a new secret key. The URL uses
+// host if l is bound to the wildcard address.
 func NewPageServer(l net.Listener, host netip.Addr, c page.Cluster, info page.Info) (s *PageServer, address string) {
 	s = newPageServer(l, host, c, info, rand.Text())
 	return s, s.Address()
@@ -39,9 +39,8 @@ func newPageServer(l net.Listener, host netip.Addr, c page.Cluster, info page.In
 	return &PageServer{p, &webServer{l, p.Handler()}}
 }
 
-// listenPage listens for browsers, unless --ui is off. If the user has not set --ui, a node without a prompt has no
-// page, because nobody would look at the page of a script. A node with a prompt then also works without a page if no
-// port is free.
+// listenPage opens the live page's port, unless --ui is off. Without an explicit --ui, only a node with a prompt gets a
+// page, since nobody would watch a script's, and failing to find a port is not an error.
 func (h *Node) listenPage(ctx context.Context) error {
 	s := h.settings
 	isWanted := s.IsSet("ui") || s.Interactive()
@@ -71,8 +70,7 @@ func (h *Node) listenPage(ctx context.Context) error {
 	return nil
 }
 
-// ListenUI listens for browsers at an address. If isDefault is set and the address cannot be used, ListenUI takes the
-// next free port.
+// ListenUI opens a live page's port. If isDefault is set and the port is unavailable, it takes the next free one.
 func ListenUI(at netip.AddrPort, isDefault bool) (l net.Listener, err error) {
 	for range maxPortAttempts {
 		if l, err = listenAt("ui", at); err == nil || !isDefault {

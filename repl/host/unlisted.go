@@ -27,7 +27,7 @@ func explainUnlisted(env settings.Env, want discover.ID) string {
 	own, _, _ := env.RuntimeDir()
 	usual := []string{own}
 	var demos []string
-	if env.Get(runtimeDirVariable) == "" { // whoever sets it wants to be left alone
+	if env.Get(runtimeDirVariable) == "" { // an explicit directory asks for isolation
 		usual = append(usual, discover.UsualDirs(env.Get("XDG_RUNTIME_DIR"))...)
 		demos = demoDirs(env)
 	}
@@ -70,7 +70,7 @@ func demoDirs(env settings.Env) (dirs []string) {
 	return dirs
 }
 
-// whereLooked completes the message that no node was found, unless the user has chosen the directory.
+// whereLooked returns a suffix for "no node is running" errors that names the runtime directory, unless the user set it.
 func whereLooked(env settings.Env) string {
 	if env.Get(runtimeDirVariable) != "" {
 		return ""
@@ -79,12 +79,13 @@ func whereLooked(env settings.Env) string {
 	return fmt.Sprintf(" (looked in %s; set %s to look elsewhere)", dir, runtimeDirVariable)
 }
 
-// noteUnlisted warns a node that is opening a new lot if its user probably meant to join a node that it can't see. The
-// caller must hold d.mu.
+// noteUnlisted is called when the node starts a new lot. It warns if the user probably meant to join a running node that
+// the runtime directory doesn't list. The caller must hold d.mu.
 func (d *directory) noteUnlisted() {
 	anyPeer := discover.ID{Cluster: d.ownID.Cluster, Fingerprint: d.ownID.Fingerprint}
 	if why := explainUnlisted(d.env, anyPeer); why != "" {
-		d.note("note: this node found nobody to join: " + cmp.Or(explainUnlisted(d.env, d.ownID), why)) // a namesake matters most
+		// Prefer to report a node that has the same name as this one.
+		d.note("note: this node found nobody to join: " + cmp.Or(explainUnlisted(d.env, d.ownID), why))
 	}
 }
 
@@ -93,8 +94,8 @@ const (
 	restoreInterval = time.Second // short, so that the node is back before a user who has just logged in looks for it
 )
 
-// refreshFiles restores the node's files in the runtime directory until ctx ends, because other processes need them to
-// find the node. The system may remove them when it cleans temporary directories or when the user logs out.
+// refreshFiles recreates the node's files in the runtime directory if they disappear, until ctx is done. Other processes
+// need them to find the node, and the system may delete them on logout or when it cleans temporary directories.
 func (h *Node) refreshFiles(ctx context.Context) {
 	var last error
 	interval := refreshInterval

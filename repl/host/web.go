@@ -20,16 +20,14 @@ import (
 
 const maxWebConns = 256
 
-// A webServer answers the requests of browsers or monitoring programs. It has limits, so that slow or idle clients
-// cannot block other clients.
+// A webServer is an HTTP server with timeouts and a connection limit, so that slow or idle clients can't starve others.
 type webServer struct {
 	Listener net.Listener
 	handler  http.Handler
 }
 
-// listenMetrics listens at the address of --metrics for health probes and for programs that read the metrics. It does
-// nothing if --metrics is off. If it cannot use the default address, it only prints a note, because another node of
-// this host may serve its metrics there.
+// listenMetrics opens the port for metrics and health probes, unless --metrics is off. If the default address is
+// unavailable, it only prints a note, because another local node may well be using it.
 func (h *Node) listenMetrics(note func(string)) error {
 	s := h.settings
 	if s.Metrics == settings.ListenerOff {
@@ -51,7 +49,7 @@ func (h *Node) listenMetrics(note func(string)) error {
 	return nil
 }
 
-// monitoringHandler returns the handler for metrics, health probes and profiles. The page / lists the other pages.
+// monitoringHandler serves metrics, health probes and profiles, with an index at /.
 func (h *Node) monitoringHandler(metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	var list strings.Builder
@@ -70,7 +68,7 @@ func (h *Node) monitoringHandler(metrics http.Handler) http.Handler {
 	}
 	page("/metrics", "the node's metrics, for Prometheus", metrics)
 	page("/livez", "succeeds if the process is alive", probe(func(r *http.Request) string {
-		// Answer before most monitoring programs give up, so that they receive the reason why the node is not alive.
+		// Time out before most probers do, so that they get to see the reason.
 		ctx, cancel := context.WithTimeout(r.Context(), 1500*time.Millisecond)
 		defer cancel()
 		if err := h.Alive(ctx); err != nil {
@@ -87,7 +85,7 @@ func (h *Node) monitoringHandler(metrics http.Handler) http.Handler {
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-		// pprof.Cmdline must not be here, because the command line may contain the cookie.
+		// pprof.Cmdline is left out on purpose: the command line may contain the cookie.
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		writeText(w, http.StatusOK, strings.TrimSpace(list.String()))
@@ -102,28 +100,27 @@ func writeText(w http.ResponseWriter, status int, text string) {
 	fmt.Fprintln(w, text)
 }
 
-// Serve answers requests until ctx ends. Then it cancels the requests that still run, waits for their answers, and
+// Serve handles requests until ctx is done. It then cancels those in flight, waits briefly for their responses, and
 // closes the listener.
 func (w *webServer) Serve(ctx context.Context) error {
 	return attach.ServeHTTP(ctx, w.Listener, &http.Server{
 		Handler:        w.handler,
 		ConnState:      new(connLimiter).stateChanged,
 		ReadTimeout:    10 * time.Second,
-		WriteTimeout:   time.Minute, // a profile of the process takes 30 s
+		WriteTimeout:   time.Minute, // a CPU profile takes 30 s
 		IdleTimeout:    time.Minute,
 		MaxHeaderBytes: 16 << 10,
 	}, 200*time.Millisecond)
 }
 
-// A connLimiter limits an HTTP server to maxWebConns connections. To accept another connection, it closes the
-// connection that has been idle for the longest time. If no connection is idle, it closes the connection with the
-// oldest request.
+// A connLimiter caps an HTTP server at maxWebConns connections. To make room, it evicts the connection that has been idle
+// longest, or failing that, the one with the oldest request.
 type connLimiter struct {
 	mu           sync.Mutex
-	idle, active []net.Conn // in the order in which the connections became idle or active
+	idle, active []net.Conn // oldest first
 }
 
-// stateChanged implements the ConnState hook of http.Server.
+// stateChanged is the [http.Server.ConnState] hook.
 func (l *connLimiter) stateChanged(conn net.Conn, state http.ConnState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -132,7 +129,7 @@ func (l *connLimiter) stateChanged(conn net.Conn, state http.ConnState) {
 	l.active = slices.DeleteFunc(l.active, isConn)
 	others := slices.Concat(l.idle, l.active)
 	if state == http.StateNew && len(others) >= maxWebConns {
-		_ = others[0].Close() // the server then calls stateChanged, which removes this connection
+		_ = others[0].Close() // the resulting StateClosed removes it from the lists
 	}
 	switch state {
 	case http.StateNew, http.StateIdle:
