@@ -1,5 +1,7 @@
-// Package lotfile is the format of a saved lot: one JSON object, with a line for each vehicle. People edit these files,
-// so Read names the line and the reason of each mistake.
+// Package lotfile reads and writes the files behind "save" and "load": a JSON object with one line per vehicle.
+//
+// People edit these files by hand, so [Read] reports the line and cause of any mistake. Start with [Lot] for the format;
+// the diagnostics are in mistakes.go.
 package lotfile
 
 import (
@@ -21,12 +23,11 @@ const (
 	Version = 1
 )
 
-// MaxSize is the size in bytes of the largest file that save writes and load reads. A vehicle without conflicting
-// entries takes at most 181 bytes, so 1,000,000 vehicles always fit.
+// MaxSize is the size limit of a saved lot, in bytes. A vehicle without conflicting entries takes at most 181 bytes, so
+// a million of them always fit.
 const MaxSize = 256 << 20
 
-// A Lot is the content of a file that the command save writes. The fields Format and Version come first, so that
-// people and programs recognize the file.
+// A Lot is the content of a saved lot. Format and Version come first, so that the file is easy to recognize.
 type Lot struct {
 	Format   string        `json:"format"`
 	Version  int           `json:"version"`
@@ -37,8 +38,8 @@ type Lot struct {
 	Vehicles []lot.Vehicle `json:"vehicles"`
 }
 
-// Write writes the file: one line for the lot, and one line for each of the given vehicles. It stops with an error as soon
-// as load would refuse the file, for a wrong value or for more than limit bytes. It ignores the errors of w.
+// Write streams s to w, taking the vehicles from the iterator instead of s.Vehicles. It fails as soon as it meets a value
+// that [Read] would reject, or the output exceeds limit bytes. Write errors are left for the caller to detect.
 func (s Lot) Write(w io.Writer, vehicles iter.Seq[lot.Vehicle], limit int) (err error) {
 	if err := cmp.Or(lot.CheckSpaces(s.Spaces), lot.CheckGates(s.Gates)); err != nil {
 		return err
@@ -61,7 +62,6 @@ func (s Lot) Write(w io.Writer, vehicles iter.Seq[lot.Vehicle], limit int) (err 
 	return err
 }
 
-// A countingWriter counts the bytes that it is asked to write.
 type countingWriter struct {
 	io.Writer
 	size int
@@ -72,9 +72,9 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 	return w.Writer.Write(b)
 }
 
-// WriteList writes a JSON document that ends with an empty list, and fills this list with the vehicles. It
-// writes lineEnd before each vehicle and at the end of the list. The encoding cannot fail, because the document has
-// only texts, numbers and times.
+// WriteList encodes document, whose last field must be an empty list, and streams vehicles into that list. It writes
+// lineEnd before each vehicle and before the closing bracket. Encoding errors are ignored, so document should hold only
+// strings, numbers and times.
 func WriteList(out io.Writer, document any, lineEnd string, vehicles iter.Seq[lot.Vehicle]) {
 	const end = "]}\n"
 	var b bytes.Buffer

@@ -18,21 +18,21 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// This file finds the line and the reason of a mistake in a saved lot.
+// This file locates and explains mistakes in a saved lot.
 
-// damagedHead matches the beginning of a saved lot, even if an editor has changed its quotes, blanks or field "format".
-// Without that field, it takes an object with a ledger and vehicles, or the other fields in save's order, because logs,
-// configuration files and any car park's data may have some of them.
+// damagedHead matches the start of a saved lot even if an editor has mangled its quotes, spaces or "format" field.
+// Without that field, it requires either a ledger and vehicles, or the other fields in the order that "save" writes them.
+// Anything looser would also match logs, configuration files and other car parks' data.
 var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|` +
 	`^\W*\{(?:[^}]*\bledger\W+(?:crdt|raft)\b[^}]*\bvehicles\W*\[|[^}]*\bvehicles\W*\[.*\bledger\W+(?:crdt|raft)\b)|` +
 	`\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
 
-// describeForeignFile explains why load refuses a file that is not a saved lot, and what the user can do instead.
+// describeForeignFile says what is wrong with a file that isn't a saved lot at all, and what to do instead.
 func describeForeignFile(name string, content []byte) string {
 	switch {
 	case len(bytes.TrimSpace(content)) == 0:
 		return `is empty; "load" reads only files that "save" has written`
-	case bytes.HasPrefix(bytes.TrimLeft(content, "\x00 \t\r\n"), []byte("{\x00")): // JSON in UTF-16, unlike a spreadsheet
+	case bytes.HasPrefix(bytes.TrimLeft(content, "\x00 \t\r\n"), []byte("{\x00")): // UTF-16 JSON, not just any binary file
 		return fmt.Sprintf("is not a saved lot: %v", spelling.CheckText(content))
 	case strings.EqualFold(filepath.Ext(name), ".park"):
 		return `is a scripted session; type "parking demo FILE" in a terminal to play it`
@@ -41,13 +41,13 @@ func describeForeignFile(name string, content []byte) string {
 		`for a list of vehicles, write a "track_entry" command for each vehicle into a file, and type "source FILE"`
 }
 
-// lineAt returns the number of the line that has the byte text[at].
+// lineAt returns the 1-based line number of text[at], whichever line endings text uses.
 func lineAt(text string, at int) int {
 	before := text[:at]
 	return 1 + max(strings.Count(before, "\n"), strings.Count(before, "\r"))
 }
 
-// findSyntaxError returns nil if content is JSON.
+// findSyntaxError returns nil if content is valid JSON.
 func findSyntaxError(content []byte) (syntax *json.SyntaxError) {
 	if !json.Valid(content) { // twice as fast as Unmarshal
 		syntax, _ = errors.AsType[*json.SyntaxError](json.Unmarshal(content, new(struct{})))
@@ -55,15 +55,15 @@ func findSyntaxError(content []byte) (syntax *json.SyntaxError) {
 	return syntax
 }
 
-// endsEarly reports whether content is the beginning of a JSON value. Only a Decoder has a sentinel error for that.
+// endsEarly reports whether content is truncated JSON. Only a Decoder has a sentinel error for that.
 func endsEarly(content []byte) bool {
 	return errors.Is(json.NewDecoder(bytes.NewReader(content)).Decode(new(struct{})), io.ErrUnexpectedEOF)
 }
 
-// explainSyntaxError returns the place and the cause of a syntax error. encoding/json names only a byte of the character
-// at which it gave up: the first in Go 1.26, and the last since Go 1.27.
+// explainSyntaxError returns the offset and likely cause of a syntax error. For a multi-byte character, encoding/json
+// reports the first byte in Go 1.26 and the last from Go 1.27 on.
 func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason string) {
-	const longestValue = 80 // bytes; after a wrong closing quote, a string goes on to the next quote
+	const longestValue = 80 // bytes to look back, since a string with a bad closing quote runs on to the next one
 	at = max(int(syntax.Offset)-1, 0)
 	for at > 0 && !utf8.RuneStart(text[at]) {
 		at--
@@ -83,26 +83,26 @@ func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason s
 	return at, syntax.Error()
 }
 
-// findField returns the value of a field of an object. If the field is missing, it returns the object.
+// findField returns the value of an object's field, or the object itself if the field is missing.
 func findField(object gjson.Result, field string) gjson.Result {
 	found := object
 	for name, value := range object.ForEach {
-		if object.IsObject() && strings.EqualFold(name.Str, field) { // as encoding/json compares names
+		if object.IsObject() && strings.EqualFold(name.Str, field) { // encoding/json ignores case too
 			found = value
 		}
 	}
 	return found
 }
 
-// fieldExamples has a correct value for each field of a saved lot and of its vehicles. Errors show these values.
+// fieldExamples holds a valid value for every field in the format, for use in error messages.
 var fieldExamples = map[string]string{
 	"version": "1", "spaces": "100", "gates": "4", "vehicles": "[]",
 	"plate": `"ABC 123"`, "gate": "1", "node": `"larry"`, "since": `"2026-01-31T12:00:00Z"`, "conflicts": "[]",
 	"saved": `"2026-01-31T12:00:00Z"`, "ledger": `"crdt"`, "format": `"parking lot"`,
 }
 
-// unmarshalFields decodes a JSON object into v. The error is about a required field that is missing, or a field with
-// a value of a wrong type. field is its name.
+// unmarshalFields decodes a JSON object into v. If a field is missing, misspelt or of the wrong type, it returns the
+// field's name and an error that shows how to write it.
 func unmarshalFields(object []byte, v any, required ...string) (field string, _ error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(object, &fields) != nil {
@@ -114,7 +114,7 @@ func unmarshalFields(object []byte, v any, required ...string) (field string, _ 
 		misspelt := ""
 		for _, name := range slices.Sorted(maps.Keys(fields)) {
 			switch {
-			case strings.EqualFold(name, want): // as encoding/json compares names
+			case strings.EqualFold(name, want): // encoding/json ignores case too
 				isMissing = string(fields[name]) == "null"
 			case fieldExamples[name] == "" && spelling.DidYouMean(name, []string{want}, "") != "":
 				misspelt = name
@@ -123,7 +123,7 @@ func unmarshalFields(object []byte, v any, required ...string) (field string, _ 
 		switch {
 		case isMissing && misspelt != "":
 			return misspelt, fmt.Errorf("the field %q must be %q", misspelt, want)
-		case isMissing && want != "conflicts": // a vehicle without conflicting entries may lack this field
+		case isMissing && want != "conflicts": // "conflicts" is optional
 			return want, fmt.Errorf("the field %q is missing; write it as in %[1]q:%s", want, fieldExamples[want])
 		}
 	}
@@ -144,8 +144,8 @@ func unmarshalFields(object []byte, v any, required ...string) (field string, _ 
 	return timeField, fmt.Errorf("the field %q is not a time; write it as in %[1]q:%s", timeField, fieldExamples[timeField])
 }
 
-// lastField returns the last field of a saved lot in a path from encoding/json. Depending on the version of Go, the path
-// has the names of Go types, or indexes and the letter case of the file.
+// lastField returns the last known field name in an error path from encoding/json. Depending on the Go version, the path
+// may contain type names or indexes, and may keep the file's letter case.
 func lastField(path string) (field string) {
 	for name := range strings.SplitSeq(strings.ToLower(path), ".") {
 		if fieldExamples[name] != "" {

@@ -17,7 +17,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// Read reads a saved lot and checks all values. name is the name of the file, for errors.
+// Read parses and validates a saved lot. The file's name is only used in errors.
 func Read(name string, r io.Reader) (s Lot, err error) {
 	content, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), MaxSize+1))
 	if err != nil {
@@ -50,9 +50,9 @@ func Read(name string, r io.Reader) (s Lot, err error) {
 		return refuse(`is not a saved lot: line %d lacks "format":%q`, lineOf("format"), Format)
 	}
 	content, list := cutVehicles(text, root)
-	// Check the version first, because a file from a newer program may have other fields.
+	// Check the version first, because a newer format may have different fields.
 	var head struct{ Version any }
-	_ = json.Unmarshal(content, &head) // the syntax is right, and every value fits
+	_ = json.Unmarshal(content, &head) // can't fail: the syntax is valid, and Version accepts any type
 	if version, isNumber := head.Version.(float64); isNumber && version != Version {
 		return refuse("has format version %v in line %d, and this program reads version %d; use the version of parking that saved it",
 			version, lineOf("version"), Version)
@@ -82,8 +82,8 @@ func TooLarge(name string) error {
 	return lot.Refuse(lot.Usage, "%q is too large: a saved lot has at most %d MiB; nothing was loaded", name, MaxSize>>20)
 }
 
-// cutVehicles takes the vehicles out of the JSON object in text, and leaves an empty list. So the checks of the other
-// fields need not scan and copy the vehicles.
+// cutVehicles returns text with its list of vehicles emptied, and that list. The other fields can then be checked without
+// scanning or copying the vehicles.
 func cutVehicles(text string, root gjson.Result) (rest []byte, list gjson.Result) {
 	if list = findField(root, "vehicles"); !list.IsArray() {
 		return []byte(text), gjson.Result{}
@@ -91,9 +91,9 @@ func cutVehicles(text string, root gjson.Result) (rest []byte, list gjson.Result
 	return []byte(text[:list.Index] + "[]" + text[list.Index+len(list.Raw):]), list
 }
 
-// parseVehicles decodes and checks a list of vehicles in text. The error completes a sentence about the file.
+// parseVehicles decodes and validates list, which is part of text. Its errors are worded to follow the file's name.
 func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error) {
-	const shortestVehicle = 60 // bytes; keeps a list of other values from taking much memory
+	const shortestVehicle = 60 // bytes; bounds the allocation if the list holds something else
 	count := min(int(list.Get("#").Int()), len(list.Raw)/shortestVehicle)
 	all, known := make([]lot.Vehicle, 0, count), make(map[lot.Plate]struct{}, count)
 	for _, value := range list.ForEach {
@@ -106,7 +106,7 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 		if err == nil {
 			err = checkVehicle(v)
 		}
-		// unmarshalFields is slow. In a valid vehicle, it can only find a fifth field that should be "conflicts".
+		// unmarshalFields is slow, so a valid vehicle only goes through it if an extra field may be a misspelt "conflicts".
 		at := value.Index
 		if err != nil || v.Conflicts == nil && value.Get("@keys.#").Int() > 4 {
 			if field, wrong := unmarshalFields(object, &v, "plate", "gate", "node", "since"); wrong != nil {
@@ -128,19 +128,19 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 
 var timeWithBlank = regexp.MustCompile(`("(?i:since|saved)"\s*:\s*"\d{4}-\d\d-\d\d) `)
 
-// withStrictTimes puts a T between the date and the time in the fields of a JSON object. RFC 3339 also allows a blank, which
-// spreadsheets and databases write, but package time does not.
+// withStrictTimes rewrites timestamps that have a space instead of the T. RFC 3339 allows the space, and spreadsheets and
+// databases write it, but package time rejects it.
 func withStrictTimes(object []byte) []byte { return timeWithBlank.ReplaceAll(object, []byte("${1}T")) }
 
-// Recognize reports whether r begins like a saved lot, even if the rest is damaged. The command save replaces only
-// such files, and load reads only such files.
+// Recognize reports whether r looks like a saved lot, even a damaged one. "save" only overwrites such files, and "load"
+// only reads them.
 func Recognize(r io.Reader) bool {
 	first, _ := io.ReadAll(io.LimitReader(r, 1<<10))
 	if beginsLikeSavedLot(first) {
 		return true
 	}
 	content, _ := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(first), r), MaxSize))
-	return beginsLikeSavedLot(content) // another program may have put the field "format" behind the vehicles
+	return beginsLikeSavedLot(content) // another program may have moved "format" after the vehicles
 }
 
 func beginsLikeSavedLot(content []byte) bool {
@@ -148,7 +148,6 @@ func beginsLikeSavedLot(content []byte) bool {
 	return isObject && gjson.GetBytes(content, "format").Raw == strconv.Quote(Format)
 }
 
-// checkVehicle returns an error if a field has a value that is impossible for a vehicle.
 func checkVehicle(v lot.Vehicle) error {
 	if _, err := lot.ParsePlate(spelling.NormalizePlate(string(v.Plate), func(string) bool { return false })); err != nil {
 		return err
@@ -160,7 +159,7 @@ func checkVehicle(v lot.Vehicle) error {
 		if err := cmp.Or(lot.CheckGate(e.Gate, lot.MaxGates), lot.CheckName("name", e.Node)); err != nil {
 			return err
 		}
-		// Accept times in the near future, because an injected fault can shift the clock of a node by a year.
+		// Allow times in the future, because a clock fault can put a node a year ahead.
 		if e.Since.Before(time.UnixMilli(0)) || e.Since.After(time.Now().AddDate(2, 0, 0)) {
 			return fmt.Errorf("it came in at %s, which is not a possible time", e.Since.Format(time.RFC3339))
 		}
@@ -168,11 +167,11 @@ func checkVehicle(v lot.Vehicle) error {
 	return nil
 }
 
-// maxConflicts limits the conflicting entries of one plate in a saved lot.
+// maxConflicts limits the number of conflicting entries per plate.
 const maxConflicts = 1000
 
-// Normalize normalizes the plates of checked vehicles in place, as if a user had typed them. The function known
-// reports whether a plate is in the lot.
+// Normalize rewrites the plates of validated vehicles in place as if they had been typed, and drops any duplicates that
+// result. known reports whether a plate is in the lot.
 func Normalize(vehicles []lot.Vehicle, known func(plate string) bool) []lot.Vehicle {
 	seen, out := make(map[lot.Plate]bool, len(vehicles)), vehicles[:0]
 	for _, v := range vehicles {

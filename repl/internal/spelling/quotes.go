@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// The quotes that word processors put in place of " and '. Languages disagree about the sides, so “ and » have both.
+// The quotes that word processors substitute for " and '. Depending on the language, “ and » can either open or close.
 const (
 	OpeningQuotes = "“„«»"
 	ClosingQuotes = "”“»"
@@ -13,10 +13,10 @@ const (
 	SingleQuotes  = "‘’‚"
 )
 
-// HasQuotes reports whether text has one of DoubleQuotes or SingleQuotes.
+// HasQuotes reports whether text contains any of [DoubleQuotes] or [SingleQuotes].
 func HasQuotes(text string) bool { return strings.ContainsAny(text, DoubleQuotes+SingleQuotes) }
 
-// Replacer returns a replacer that puts plain in place of each of the marks.
+// Replacer returns a replacer that turns each rune in marks into plain.
 func Replacer(marks, plain string) *strings.Replacer {
 	var pairs []string
 	for _, mark := range marks {
@@ -25,7 +25,8 @@ func Replacer(marks, plain string) *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-// closers has more pairs than word processors write, because a pair is seldom anything else.
+// closers maps an opening quote to the quotes that can close it. It goes beyond what word processors produce, because a
+// matching pair is rarely anything but a quotation.
 var closers = map[rune]string{
 	'“': "”“\"", '”': "”\"", '„': "“”\"", '‟': "”\"", '＂': "＂\"",
 	'«': "»", '»': "«»",
@@ -33,10 +34,10 @@ var closers = map[rune]string{
 	'‹': "›", '›': "‹›", '´': "´`'", '`': "`´'", '′': "′", '″': "″", '「': "」", '『': "』",
 }
 
-// Closers returns the quotes that can close a typographic quote, the most usual first. It returns "" for other characters.
+// Closers returns the quotes that can close a typographic quote, most common first, or "" if opening isn't one.
 func Closers(opening rune) string { return closers[opening] }
 
-// Unquote returns a value without the blanks around it, and without one pair of plain or typographic quotes around it.
+// Unquote strips surrounding white space and one pair of plain or typographic quotes from value.
 func Unquote(value string) string {
 	value = strings.TrimFunc(value, IsBlank)
 	quote, size := utf8.DecodeRuneInString(value)
@@ -52,5 +53,5 @@ func Unquote(value string) string {
 	if inner == "" || !strings.ContainsRune(ends, last) || strings.ContainsRune(inner[:len(inner)-size], quote) {
 		return value
 	}
-	return strings.TrimFunc(inner[:len(inner)-size], IsBlank) // French has blanks inside the quotes
+	return strings.TrimFunc(inner[:len(inner)-size], IsBlank) // French puts spaces inside the quotes
 }

@@ -1,6 +1,6 @@
-// Package spelling has the rules for text as people type or paste it: in any encoding, with invisible characters, with
-// the quotes and dashes of a word processor, and with typing mistakes. Commands, settings, sessions and saved lots
-// share them.
+// Package spelling copes with text as people really type and paste it. words.go handles invisible characters, dashes and
+// typos, quotes.go typographic quotes, and encoding.go character encodings. Commands, settings, sessions and saved lots
+// all use it, so they follow the same rules.
 package spelling
 
 import (
@@ -15,7 +15,7 @@ import (
 // IsBlank reports whether r is white space or invisible, such as a no-break space or a byte-order mark.
 func IsBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
-// VisibleText returns text with ordinary blanks, and without invisible characters such as soft hyphens.
+// VisibleText turns Unicode spaces into plain ones, and removes invisible characters such as soft hyphens.
 func VisibleText(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -28,19 +28,18 @@ func VisibleText(text string) string {
 	}, text)
 }
 
-// Printable replaces control characters by question marks, because they could change the terminal.
+// Printable replaces control characters with question marks, so that s is safe to print to a terminal.
 func Printable(s string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) { // names of files have no-break spaces and joiners
+		if unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) { // file names may contain no-break spaces and joiners
 			return r
 		}
 		return '?'
 	}, s)
 }
 
-// NormalizePlate returns a typed plate as the node records it: with ordinary blanks, without invisible characters,
-// and in Unicode's composed form (NFC), because editors encode the same letter in different ways. If a program has
-// recorded the plate in another form, and the node knows only that form, NormalizePlate returns it.
+// NormalizePlate applies [VisibleText] to a typed plate and converts it to NFC, because editors encode the same letter in
+// different ways. If the plate is known only in another form, as recorded by a program, it returns that form instead.
 func NormalizePlate(typed string, known func(string) bool) string {
 	if !utf8.ValidString(typed) {
 		return typed // ParsePlate refuses invalid UTF-8
@@ -55,8 +54,7 @@ func NormalizePlate(typed string, known func(string) bool) string {
 	return composed
 }
 
-// Canonical returns word in lower case, in the composed form of Unicode (NFC), and with _ for each dash. So
-// different spellings of a word become equal.
+// Canonical folds word for comparison: to NFC and lowercase, with every kind of dash replaced by an underscore.
 func Canonical(word string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.Is(unicode.Pd, r) {
@@ -66,12 +64,12 @@ func Canonical(word string) string {
 	}, strings.ToLower(norm.NFC.String(word)))
 }
 
-// DidYouMean returns a question that suggests the candidate most similar to word, or fallback if no candidate is
-// similar. It ignores case, and the difference between - and _.
+// DidYouMean suggests the candidate that is closest to word by edit distance, or else the only one that starts with word.
+// If there is none, it returns fallback. Words are compared in their [Canonical] form.
 func DidYouMean(word string, candidates []string, fallback string) string {
 	best, distance := "", min(2, len(word)/2)+1
 	word = Canonical(word)
-	var longer []string // candidates that begin with word, such as "quit" if word is "q"
+	var longer []string // such as "quit" for "q"
 	for _, c := range candidates {
 		if d := levenshtein.ComputeDistance(word, Canonical(c)); d < distance {
 			best, distance = c, d
