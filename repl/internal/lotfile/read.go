@@ -126,11 +126,11 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 	return all, nil
 }
 
-var timeWithBlank = regexp.MustCompile(`("(?i:since|saved)"\s*:\s*"\d{4}-\d\d-\d\d) `)
+var timeWithSpace = regexp.MustCompile(`("(?i:since|saved)"\s*:\s*"\d{4}-\d\d-\d\d) `)
 
 // withStrictTimes rewrites timestamps that have a space instead of the T. RFC 3339 allows the space, and spreadsheets and
 // databases write it, but package time rejects it.
-func withStrictTimes(object []byte) []byte { return timeWithBlank.ReplaceAll(object, []byte("${1}T")) }
+func withStrictTimes(object []byte) []byte { return timeWithSpace.ReplaceAll(object, []byte("${1}T")) }
 
 // Recognize reports whether r looks like a saved lot, even a damaged one. "save" only overwrites such files, and "load"
 // only reads them.
