@@ -70,14 +70,17 @@ func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason s
 	}
 	r, size := utf8.DecodeRuneInString(text[at:])
 	before := strings.TrimSpace(text[:at])
+	lineStart := strings.LastIndexAny(text[:at], "\r\n") + 1
+	nearby := text[max(at-longestValue, lineStart) : at+size]
+	isClosingBracket := r == ']' || r == '}'
 	switch {
-	case strings.ContainsAny(text[max(at-longestValue, strings.LastIndexAny(text[:at], "\r\n")+1):at+size], spelling.DoubleQuotes):
+	case strings.ContainsAny(nearby, spelling.DoubleQuotes):
 		return at, `it has typographic quotes; replace them by "`
 	case r >= utf8.RuneSelf && spelling.IsBlank(r):
 		return at, fmt.Sprintf("it has a no-break space or an invisible character (%U); remove it", r)
 	case r >= utf8.RuneSelf:
 		return at, fmt.Sprintf("%q is outside a string; put each string in plain double quotes", r)
-	case (r == ']' || r == '}') && strings.HasSuffix(before, ","):
+	case isClosingBracket && strings.HasSuffix(before, ","):
 		return len(before), syntax.Error() + "; remove the last comma of the list"
 	}
 	return at, syntax.Error()

@@ -35,7 +35,8 @@ func Read(name string, r io.Reader) (s Lot, err error) {
 	if line, err := spelling.CheckLines(content); err != nil {
 		return refuse("has an error in line %d: %v", line, err)
 	}
-	syntax, text := findSyntaxError(content), string(content)
+	syntax := findSyntaxError(content)
+	text := string(content)
 	switch {
 	case syntax == nil:
 	case endsEarly(content):
@@ -85,7 +86,8 @@ func TooLarge(name string) error {
 // cutVehicles returns text with its list of vehicles emptied, and that list. The other fields can then be checked without
 // scanning or copying the vehicles.
 func cutVehicles(text string, root gjson.Result) (rest []byte, list gjson.Result) {
-	if list = findField(root, "vehicles"); !list.IsArray() {
+	list = findField(root, "vehicles")
+	if !list.IsArray() {
 		return []byte(text), gjson.Result{}
 	}
 	return []byte(text[:list.Index] + "[]" + text[list.Index+len(list.Raw):]), list
@@ -95,7 +97,8 @@ func cutVehicles(text string, root gjson.Result) (rest []byte, list gjson.Result
 func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error) {
 	const shortestVehicle = 60 // bytes; bounds the allocation if the list holds something else
 	count := min(int(list.Get("#").Int()), len(list.Raw)/shortestVehicle)
-	all, known := make([]lot.Vehicle, 0, count), make(map[lot.Plate]struct{}, count)
+	all = make([]lot.Vehicle, 0, count)
+	known := make(map[lot.Plate]struct{}, count)
 	for _, value := range list.ForEach {
 		var v lot.Vehicle
 		object := []byte(value.Raw)
@@ -107,13 +110,16 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 			err = checkVehicle(v)
 		}
 		// unmarshalFields is slow, so a valid vehicle only goes through it if an extra field may be a misspelt "conflicts".
+		hasExtraField := err == nil && v.Conflicts == nil && value.Get("@keys.#").Int() > 4
 		at := value.Index
-		if err != nil || v.Conflicts == nil && value.Get("@keys.#").Int() > 4 {
+		if err != nil || hasExtraField {
 			if field, wrong := unmarshalFields(object, &v, "plate", "gate", "node", "since"); wrong != nil {
-				at, err = findField(value, field).Index, wrong
+				at = findField(value, field).Index
+				err = wrong
 			}
 		}
-		switch _, isKnown := known[v.Plate]; {
+		_, isKnown := known[v.Plate]
+		switch {
 		case err != nil && v.Plate.Valid():
 			return nil, fmt.Errorf("has an error in line %d at %s: %w", lineAt(text, at), v.Plate, err)
 		case err != nil:
@@ -121,7 +127,8 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 		case isKnown:
 			return nil, fmt.Errorf("has a wrong value in line %d: %s is in the list twice", lineAt(text, at), v.Plate)
 		}
-		all, known[v.Plate] = append(all, v), struct{}{}
+		all = append(all, v)
+		known[v.Plate] = struct{}{}
 	}
 	return all, nil
 }
@@ -173,7 +180,8 @@ const maxConflicts = 1000
 // Normalize rewrites the plates of validated vehicles in place as if they had been typed, and drops any duplicates that
 // result. known reports whether a plate is in the lot.
 func Normalize(vehicles []lot.Vehicle, known func(plate string) bool) []lot.Vehicle {
-	seen, out := make(map[lot.Plate]bool, len(vehicles)), vehicles[:0]
+	seen := make(map[lot.Plate]bool, len(vehicles))
+	out := vehicles[:0]
 	for _, v := range vehicles {
 		v.Plate, _ = lot.ParsePlate(spelling.NormalizePlate(string(v.Plate), known))
 		if !seen[v.Plate] { // the file may have a plate in two Unicode forms

@@ -67,12 +67,14 @@ func Canonical(word string) string {
 // DidYouMean suggests the candidate that is closest to word by edit distance, or else the only one that starts with word.
 // If there is none, it returns fallback. Words are compared in their [Canonical] form.
 func DidYouMean(word string, candidates []string, fallback string) string {
-	best, distance := "", min(2, len(word)/2)+1
+	best := ""
+	distance := min(2, len(word)/2) + 1
 	word = Canonical(word)
 	var longer []string // such as "quit" for "q"
 	for _, c := range candidates {
 		if d := levenshtein.ComputeDistance(word, Canonical(c)); d < distance {
-			best, distance = c, d
+			best = c
+			distance = d
 		}
 		if strings.HasPrefix(Canonical(c), word) {
 			longer = append(longer, c)
