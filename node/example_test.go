@@ -24,8 +24,12 @@ func startNode(ctx context.Context, name string, keys *cookie.Keys, join ...stri
 		return nil, err
 	}
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Cluster, cfg.Keys, cfg.Network = name, "example", keys, network
-	cfg.Join, cfg.MustJoin = join, true
+	cfg.Name = name
+	cfg.Cluster = "example"
+	cfg.Keys = keys
+	cfg.Network = network
+	cfg.Join = join
+	cfg.MustJoin = true
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	n, err := node.New(cfg)
 	if err != nil {

@@ -17,13 +17,14 @@ func Example() {
 	gary.Enter(now, "XYZ 789", 2)
 	fmt.Println("before:", larry.Taken(), gary.Taken(), larry.Digest() == gary.Digest())
 
-	for _, pair := range [][2]*crdt.Document{{larry, gary}, {gary, larry}} {
-		from, to := pair[0], pair[1]
+	sendMissing := func(from, to *crdt.Document) {
 		delta, _ := from.Since(to.Version())
 		for _, m := range delta {
 			to.Join(m)
 		}
 	}
+	sendMissing(larry, gary)
+	sendMissing(gary, larry)
 	fmt.Println("after:", larry.Taken(), gary.Taken(), larry.Digest() == gary.Digest())
 	// Output:
 	// before: 1 1 false

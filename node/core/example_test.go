@@ -14,7 +14,10 @@ import (
 
 func start(ctx context.Context, name string, keys *cookie.Keys, join ...string) *core.Node {
 	cfg := core.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Join, cfg.Rand = name, keys, join, rand.New(rand.NewPCG(rand.Uint64(), 1))
+	cfg.Name = name
+	cfg.Keys = keys
+	cfg.Join = join
+	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
 	cfg.Network, _ = member.Listen(net.IPv4(127, 0, 0, 1), 0, slog.New(slog.DiscardHandler))
 	n, _ := core.New(cfg)
 	go n.Run(ctx)
@@ -28,13 +31,16 @@ func Example() {
 	keys, _ := cookie.Derive("a secret that both nodes have")
 	larry := start(ctx, "larry", keys)
 	gary := start(ctx, "gary", keys, larry.Addr())
+
 	_, _ = larry.TrackEntry(ctx, "ABC 123", 1)
 	for changed := gary.Changed(); gary.Spaces().Taken == 0; changed = gary.Changed() {
 		<-changed
 	}
 	v, _ := gary.Vehicle("ABC 123")
 	fmt.Println("gary knows", v.Plate, "by gate", v.Gate, "on", v.Node)
+
 	stop()
-	_, _ = <-gary.Done(), <-larry.Done()
+	<-gary.Done()
+	<-larry.Done()
 	// Output: gary knows ABC 123 by gate 1 on larry
 }
