@@ -16,8 +16,7 @@ import (
 	"parking/node/member"
 )
 
-// startNode starts a node on this host, which runs until ctx ends. It returns when the node is
-// ready or has failed to start.
+// startNode runs a node on loopback until ctx is done. It returns once the node is ready or has failed to start.
 func startNode(ctx context.Context, name string, keys *cookie.Keys, join ...string) (*node.Node, error) {
 	network, err := member.Listen(net.IPv4(127, 0, 0, 1), 0, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -44,7 +43,7 @@ func startNode(ctx context.Context, name string, keys *cookie.Keys, join ...stri
 	}
 }
 
-// A program runs a cluster of two nodes. The second node receives what the first one records.
+// This example embeds a two-node cluster, records an entry at one node, and waits for it to reach the other.
 func Example() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -67,7 +66,7 @@ func Example() {
 	after, err := larry.TrackEntry(ctx, "ABC 123", 1)
 	fmt.Println(after.Taken, "of", after.Total, "taken", err)
 	for {
-		changed := gary.Changed()
+		changed := gary.Changed() // subscribe before checking, so that no change is missed
 		if v, in := gary.Vehicle("ABC 123"); in {
 			fmt.Println("gary knows", v.Plate, "by gate", v.Gate, "on", v.Node)
 			break

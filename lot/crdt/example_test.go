@@ -31,8 +31,7 @@ func Example() {
 	// after: 2 2 true
 }
 
-// An exit removes the entries that its replica has seen. An entry that another
-// replica makes at the same time stays.
+// An exit only removes the entries that its replica has observed, so a concurrent entry survives (add wins).
 func ExampleDocument_Exit() {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	gary := crdt.New(crdt.NewReplica("gary", 2), crdt.DefaultLog)
@@ -52,7 +51,7 @@ func ExampleDocument_Exit() {
 	// true
 }
 
-// Encode converts mutations to bytes for the network, and Decode converts them back.
+// A replica decodes a delta from the network, and checks each mutation before joining it.
 func ExampleDecode() {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	gary := crdt.New(crdt.NewReplica("gary", 2), crdt.DefaultLog)

@@ -12,6 +12,7 @@ import (
 	"parking/node/member"
 )
 
+// start runs a node on loopback until ctx is done, and waits for it to be ready. It ignores errors for brevity.
 func start(ctx context.Context, name string, keys *cookie.Keys, join ...string) *core.Node {
 	cfg := core.DefaultConfig()
 	cfg.Name = name
@@ -25,7 +26,7 @@ func start(ctx context.Context, name string, keys *cookie.Keys, join ...string) 
 	return n
 }
 
-// Two nodes share a list: what larry records, gary reads.
+// Two nodes form a cluster, and an entry recorded at larry replicates to gary.
 func Example() {
 	ctx, stop := context.WithCancel(context.Background())
 	keys, _ := cookie.Derive("a secret that both nodes have")
