@@ -152,7 +152,7 @@ func ResumeAfter(ctx context.Context, delay time.Duration, other *repl.Shell, pa
 // An answer is a command's captured output and outcome.
 type answer struct {
 	colored  string
-	text     string // colored, minus the escape sequences
+	text     string // the same output without escape sequences
 	document string // JSON form, for field expectations
 	refusal  error  // the node's error response, if any
 	quit     bool   // the command asked to quit

@@ -125,7 +125,7 @@ func isSameValue(got, want any) bool {
 // shorten truncates JSON for an error message.
 func shorten(s string) string { return text.Snip(s, 600, " ...") }
 
-// lookUp is a strict gjson.Get: an unknown field anywhere in the path is an error.
+// lookUp is a strict gjson.Get: it fails if the path has no value, or if findUnknown finds a misspelled name in it.
 func lookUp(document, path string) (gjson.Result, error) {
 	document, _, _ = strings.Cut(document, "\n") // source and watch print several documents
 	document = normalize(document)

@@ -80,7 +80,7 @@ func (p *Player) Play(ctx context.Context) Report {
 	return r
 }
 
-// Close stops all nodes and removes their directory. The error lists any that had to be killed.
+// Close stops all nodes and removes their directory. The error lists the nodes killed for outlasting Grace.
 func (p *Player) Close() error {
 	return p.Group.Close(cmp.Or(p.cfg.CleanupContext, context.Background()), p.cfg.Grace)
 }

@@ -35,8 +35,8 @@ type Recording struct {
 
 	unread int // characters since the last pause
 
-	elapsed   time.Duration // virtual time when the clock last stopped
-	startedAt time.Time     // real time when it restarted; zero while stopped
+	elapsed   time.Duration // virtual time after the last skip
+	startedAt time.Time     // real time when the clock restarted; zero while stopped
 }
 
 type timedText struct {

@@ -64,7 +64,7 @@ type Report struct {
 	Took   time.Duration // excludes cleanup
 	Err    error         // nil on success; a failed step's error starts with "FILE:LINE:"
 
-	source  string      // the script as parsed
+	source  string      // the script's original text
 	updated sourceLines // source, plus the edits made under Options.Update
 }
 

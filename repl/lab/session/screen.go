@@ -26,7 +26,7 @@ type Screen struct {
 	Color  bool                        // send colour escapes to Out
 	Width  int                         // wrap column, or 0 for no wrapping
 	Pace   time.Duration               // pause before each line; also sets the typing speed
-	Pause  func(context.Context, int)  // if non-nil, replaces that pause; receives the number of unread characters
+	Pause  func(context.Context, int)  // if non-nil, replaces that pause; gets the character count since the last one
 	Next   func(context.Context) error // if non-nil, blocks until the audience asks for the next answer or slide
 	Record *Recording                  // if non-nil, gets a copy of the output; the caller closes it
 

@@ -80,9 +80,9 @@ func (s sourceLines) replace(x expectation, texts ...string) {
 // raftIndent matches the raftPrefix part of what precedes an expectation.
 var raftIndent = regexp.MustCompile(`(?i)` + raftPrefix + `.*`)
 
-// replaceExpectations rewrites the expectations that fail against a. As in a diff, those that match serve as anchors:
-// each run of failures is replaced by the answer's rows between the surrounding anchors. A field expectation just gets
-// a new value, and it is an error if the field doesn't exist.
+// replaceExpectations rewrites the expectations that the answer doesn't meet. As in a diff, those that match serve as
+// anchors: each run of failures is replaced by the answer's rows between the surrounding anchors. A field expectation
+// just gets a new value, and it is an error if the field doesn't exist.
 func (s sourceLines) replaceExpectations(expected []expectation, a answer, state *runState) error {
 	rows := strings.Split(a.text, "\n")
 	masked := state.maskRows(a.text)
