@@ -1,5 +1,6 @@
-// Package show is the front end of "parking demo" and "parking learn". Package session plays the scripts; this package
-// connects it to the terminal, the live page and recordings, and handles pacing, keys and course progress.
+// Package show is the front end of "parking demo", "parking compare" and "parking learn". Package session plays the
+// scripts; this package connects it to the terminal, the live page and recordings, and handles pacing, keys and course
+// progress.
 //
 // Start with [Demo.Run] in play.go. stay.go keeps the nodes running after a session, and lesson.go adds the course.
 package show

@@ -62,8 +62,8 @@ func (p *progress) read() error {
 	return nil
 }
 
-// update applies change to one lesson's entry. It does a read-modify-write under a file lock, so that updates from other
-// terminals aren't lost.
+// update applies change to one lesson's entry. Another terminal may have changed the file, so it does a
+// read-modify-write under a best-effort lock.
 func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 	dir := filepath.Dir(p.path)
 	mkdirErr := settings.MakeUserDir(dir)
