@@ -23,7 +23,7 @@ import (
 // the terminal can advance it. See show.Demo.openScreen for how it is wired up.
 type Presentation struct {
 	Hub      *watch.Hub                                 // publishes the slides
-	Terminal func(context.Context, session.Scene) error // receives each scene next, and blocks if it needs input
+	Terminal func(context.Context, session.Scene) error // Show forwards each scene to it; may block for input
 
 	PlaysItself bool   // autoplay: advance once the viewers have had time to read
 	Task        string // exercise for a lesson's last slide, in Markdown; empty if the page has an editor for it
@@ -34,7 +34,7 @@ type Presentation struct {
 	slide      watch.Slide
 	unread     int               // characters added since the last autoplay pause
 	step       watch.PlayedStep  // the current step
-	showAnswer bool              // the viewers triggered step, so they expect to see its answer
+	showAnswer bool              // the viewers triggered that step, so they expect to see its answer
 	question   *session.Question // the latest question
 	choice     session.Choice    // the viewers' answer to it
 	hasTitle   bool              // the title paragraph is complete
