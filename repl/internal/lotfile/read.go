@@ -139,8 +139,8 @@ var timeWithSpace = regexp.MustCompile(`("(?i:since|saved)"\s*:\s*"\d{4}-\d\d-\d
 // databases write it, but package time rejects it.
 func withStrictTimes(object []byte) []byte { return timeWithSpace.ReplaceAll(object, []byte("${1}T")) }
 
-// Recognize reports whether r looks like a saved lot, even a damaged one. "save" only overwrites such files, and "load"
-// only reads them.
+// Recognize reports whether r has a saved lot's "format" field, even if the rest is damaged. "save" won't overwrite any
+// other non-empty file, and "load" won't accept one.
 func Recognize(r io.Reader) bool {
 	first, _ := io.ReadAll(io.LimitReader(r, 1<<10))
 	if beginsLikeSavedLot(first) {
