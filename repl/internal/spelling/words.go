@@ -64,8 +64,8 @@ func Canonical(word string) string {
 	}, strings.ToLower(norm.NFC.String(word)))
 }
 
-// DidYouMean suggests the candidate that is closest to word by edit distance, or else the only one that starts with word.
-// If there is none, it returns fallback. Words are compared in their [Canonical] form.
+// DidYouMean suggests the closest candidate within two edits of word (fewer for a short word), or else the only one that
+// starts with word. If there is none, it returns fallback. Words are compared in their [Canonical] form.
 func DidYouMean(word string, candidates []string, fallback string) string {
 	best := ""
 	distance := min(2, len(word)/2) + 1
