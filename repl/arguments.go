@@ -76,8 +76,8 @@ func (c *Command) checkOptions(l CommandLine) error {
 	return nil
 }
 
-// normalizePlates wraps run so that its arguments are converted to NFC and stripped of invisible characters. A plate
-// that known recognizes only in another Unicode form takes that form instead, so that users can still refer to it.
+// normalizePlates wraps run so that its arguments are converted to NFC and stripped of invisible characters. If the
+// known callback recognizes a plate only in another Unicode form, that form is used, so that users can still refer to it.
 func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plate) bool) func(*call) (answer, error) {
 	return func(c *call) (answer, error) {
 		isKnown := func(plate string) bool { return known(c, lot.Plate(strings.TrimSpace(plate))) }

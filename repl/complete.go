@@ -32,7 +32,7 @@ type completionRequest struct {
 	word string   // the word being completed, unquoted and possibly empty
 }
 
-// A completer proposes candidates for the last word of a line. It runs on every keystroke, so it must not do I/O.
+// A completer proposes candidates for the last word of a line. It runs on every keystroke, so it must not block or do I/O.
 type completer func(completionRequest) []candidate
 
 // Complete implements Session.

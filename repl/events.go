@@ -39,8 +39,8 @@ func (e *Engine) Watch(ctx context.Context, opt Options) func(func(string)) erro
 	}
 }
 
-// showEvents renders the events seen by the node observer until ctx is done or the node stops, in which case it returns
-// [ErrGone]. The JSON format is documented in docs/commands.md.
+// showEvents renders a node's events until ctx is done, or returns [ErrGone] if the node stops first. observer is the
+// node's name. The JSON format is documented in docs/commands.md.
 func showEvents(ctx context.Context, events *node.Subscription, observer string, opt Options, show func(string)) error {
 	g := vehicleGroup{opt: opt}
 	asDocuments := opt.Events == AllEvents && opt.Format == JSON

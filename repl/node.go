@@ -57,7 +57,7 @@ type Node interface {
 	Inject(ctx context.Context, command string, links map[fault.Link]fault.Effect) (unreached []string, err error)
 	Faults(context.Context) ([]node.FaultState, error)
 	Kill(ctx context.Context, name string) error
-	// Pause freezes a node's process. A node on another host is cut off instead, which isolated reports.
+	// Pause freezes a node's process. A node on another host is cut off instead, and isolated is true.
 	Pause(ctx context.Context, name string, d time.Duration, command string) (isolated bool, err error)
 	Resume(ctx context.Context, name string) error
 	SetClock(ctx context.Context, name string, d time.Duration, command string) error

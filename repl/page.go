@@ -24,8 +24,8 @@ type PageReply struct {
 	Code   lot.Code `json:"code,omitempty"`
 }
 
-// ExecFromPage is the sending side of a live page's command. It calls execOn with the node in the line's prefix, or at
-// if there is none, and the rest of the line.
+// ExecFromPage is the sending side of a live page's command. It strips the line's prefix and calls execOn for the node
+// that it names. The parameter at is the node selected on the page, which runs lines without a prefix.
 func ExecFromPage(
 	ctx context.Context, at, typed string, execOn func(ctx context.Context, node, line string) (answer string, code lot.Code),
 ) PageReply {

@@ -63,7 +63,7 @@ func (r *readingStream) vehicles(yield func(lot.Vehicle) bool) {
 		}
 		r.count++
 	}
-	// More also returns false on truncated input, so read the closing bracket, then drain the source for a late error.
+	// hasVehicle is also false on truncated input, so read the closing bracket, then drain the source for a late error.
 	_, r.err = r.decoder.Token()
 	if r.err == nil {
 		_, r.err = io.Copy(io.Discard, r.source)

@@ -17,15 +17,16 @@ type Reach int
 
 // The values of Reach.
 const (
-	OwnNode Reach = iota // it can't: scripts, scripted sessions and every Session
+	OwnNode Reach = iota // it can't: scripts, every Session, and a scripted session once it has picked a line's node
 	AnyNode              // it can: interactive prompts, live pages and the browser tab
 )
 
-// Route returns the node that should run a line entered on the node at, and the line without its prefix. It doesn't check
-// that the node exists. Every way of entering commands must use Route rather than interpret [CommandLine.Prompt] itself.
+// Route returns the node that should run line, and the line without its prefix. The parameter at names the node where the
+// line was entered. Route doesn't check that the chosen node exists. Every way of entering commands must use Route rather
+// than interpret [CommandLine.Prompt] itself.
 //
-// [AnyNode] obeys the prefix and never fails. [OwnNode] always picks at. If the prefix names another node, it writes a
-// note to remarks, or refuses the line if running it would stop the wrong node.
+// [AnyNode] obeys the prefix and never fails. [OwnNode] stays on the current node. If the prefix names another, it writes
+// a note to remarks, or refuses the line if running it would stop the wrong node.
 func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node string, _ CommandLine, err error) {
 	target := cmp.Or(line.Prompt, at)
 	line.Prompt = ""

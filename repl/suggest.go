@@ -39,7 +39,7 @@ func argumentCompleter(completers ...completer) completer {
 	}
 }
 
-// A choice is a keyword argument, such as "enter" in "gate 1 enter".
+// A choice is a keyword that a command accepts, such as "enter" in "gate 1 enter".
 type choice struct {
 	word, description string
 	argCompleters     []completer // for the arguments that follow it

@@ -8,8 +8,8 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// CheckUsage validates a line without a node. It catches unknown commands, options and keywords, and wrong argument
-// counts. A line that passes can still fail when it runs, for example by naming a gate that doesn't exist.
+// CheckUsage validates a line without a node. It catches unknown commands and options, wrong argument counts and most
+// unknown keywords. A line that passes can still fail when it runs, for example by naming a gate that doesn't exist.
 func (l CommandLine) CheckUsage() error {
 	if l.Command == nil {
 		return l.Err
