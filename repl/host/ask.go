@@ -19,8 +19,8 @@ import (
 // askTimeout is generous because "story" can spend half of it collecting other nodes' histories.
 const askTimeout = time.Minute
 
-// Ask runs command concurrently on the nodes that [FindNodes] matches and returns the first answer, so a paused node
-// doesn't hold it up. If the nodes belong to several lots, Ask fails unless the other lots refuse the command.
+// Ask runs command concurrently on the nodes that [FindNodes] matches and returns the first answer, so a paused node in
+// the same lot doesn't hold it up. If there are several lots, Ask fails unless the others refuse the command.
 func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (answer string, err error) {
 	nodes, err := FindNodes(env, name, cluster)
 	if err != nil {

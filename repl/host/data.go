@@ -25,7 +25,8 @@ func isRefusedLot(err error) bool {
 
 // mayStartOver reports whether a node that can't open s.Name's lot may start an empty one under another name. Only a
 // foreign lot, such as another cluster's, qualifies. A damaged or locked lot is probably the one that the user wants, and
-// an empty one would hide the problem. Without a prompt, larry's lot never qualifies, since the note may go unread.
+// an empty one would hide the problem. Without a prompt, the default name's lot never qualifies, since the note about
+// skipping it may go unread.
 func mayStartOver(s *settings.Settings) bool {
 	parent, _ := s.Expand(s.Data)
 	isForeign := slices.Contains(disk.ForeignLots(parent, s.Cluster, s.Ledger), s.Name)

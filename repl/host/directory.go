@@ -30,7 +30,8 @@ type directory struct {
 	mayBootstrap bool                 // the node starts a new lot if the next Neighbours call finds nobody
 }
 
-// reserveName claims s.Name in the runtime directory, and warns if other users could tamper with the files there.
+// reserveName claims s.Name in the runtime directory. If other users could tamper with the files there, it warns, and
+// revokes their write permission if it can.
 func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*directory, error) {
 	dir, _, err := s.RuntimeDir()
 	if err != nil {

@@ -43,7 +43,7 @@ func dialReady(ctx context.Context, e discover.LiveNode, timeout time.Duration) 
 }
 
 const (
-	AttachTimeout = 30 * time.Second // how long non-interactive clients wait for a node to be ready
+	AttachTimeout = 30 * time.Second // how long "parking attach" waits for a node to be ready for a script
 	attachPoll    = 200 * time.Millisecond
 )
 

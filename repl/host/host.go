@@ -1,8 +1,8 @@
 // Package host runs a node as an operating system process, and finds the other nodes on the same machine.
 //
-// Package node is handed its network, storage and neighbours. Start with [New] in host.go, which supplies the real ones,
-// and [Node.Start], which adds the servers for "parking attach", the live page and metrics. A node without --sname first
-// goes through [RunUnderFreeName].
+// A [node.Node] takes its network, storage and local discovery as dependencies. Start with [New] in host.go, which
+// supplies the real ones, and [Node.Start], which adds the servers for "parking attach", the live page and metrics. A
+// node without --sname first goes through [RunUnderFreeName].
 //
 // Each node registers itself and a Unix socket in the runtime directory (see [discover]). Subcommands look nodes up there
 // with [FindNodes]. A prompt uses [ConnectHere] to resolve a prefix such as "gary>" to a node in its own lot.

@@ -250,8 +250,8 @@ func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
 }
 
 // mustJoin reports whether the node may start only once its --join nodes answer. That is true of a script, and of an
-// unnamed node with a single --join address, which needs the answer to choose a name. The latter needn't wait if it took
-// its name from a stored lot, unless that name is larry, which the --join node probably has too.
+// unnamed node with a single --join address and no DNS discovery, which needs the answer to choose a name. The latter
+// needn't wait if it took its name from a stored lot, unless that name is larry, which the --join node probably has too.
 func mustJoin(s *settings.Settings) bool {
 	if s.Scripted() {
 		return true

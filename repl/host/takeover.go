@@ -105,8 +105,8 @@ func readRecord(path string) (r pageRecord, touched time.Time, err error) {
 	return r, info.ModTime(), err
 }
 
-// listen is like [ListenUI], but reclaims the port from a stand-in. If browsers still have an earlier node's page open on
-// that port, it returns that page's record, so that this node can keep serving them.
+// listen is like [ListenUI], but reclaims the port from a stand-in unless isDefault is set. If browsers still have an
+// earlier node's page open on the port it gets, it returns that page's record so that this node can keep serving them.
 func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bool) (l net.Listener, earlier pageRecord, err error) {
 	records := k.records()
 	// Include a record left by this node's previous process: a stand-in may hold the port without having rewritten it yet.
@@ -156,7 +156,7 @@ func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	for wait.Until(ctx, next) {
 		next = ended.Next()
 		records := k.records()
-		// Keep trying, because a leaving node closes its port only after its peers have seen it leave.
+		// Keep trying, because a node may still hold its port when its peers see it leave.
 		deadline := time.Now().Add(takeoverPeriod)
 		for len(records) > 0 && time.Now().Before(deadline) && ctx.Err() == nil {
 			for port, r := range records {
