@@ -27,7 +27,8 @@ const (
 	replyGracePeriod = time.Second // how long an exiting node waits for clients to receive their last replies
 )
 
-// maxRequest leaves room for "load", which sends a whole file. Base64 adds a third if the file is incompressible.
+// maxRequest leaves room for "load", which sends a whole file gzipped and base64-encoded. An incompressible file grows
+// by a third.
 const maxRequest = repl.MaxSavedLotSize * 3 / 2
 
 // A Server serves a node's session to attached terminals. See host.Node.Start for how it is wired up.

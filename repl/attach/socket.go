@@ -11,7 +11,8 @@ import (
 	"syscall"
 )
 
-// A Socket is a Unix socket listener that survives its file being moved or, with [Socket.Renew], deleted.
+// A Socket is a Unix socket listener that survives its file being moved. If the file is deleted, [Socket.Renew]
+// recreates it.
 type Socket struct {
 	listener atomic.Pointer[net.UnixListener] // swapped by Renew, possibly during Accept
 
