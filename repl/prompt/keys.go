@@ -116,8 +116,8 @@ func (t *tokenizer) timeout() time.Duration {
 	return escapeTimeout
 }
 
-// nextToken decodes one token from the first n bytes of in. n is 0 if more input is needed, and an empty token means
-// that the bytes should be skipped.
+// nextToken returns the first token of the input and the number of bytes consumed, which is 0 if more input is needed.
+// An empty token means that the bytes should be skipped.
 func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 	switch c := in[0]; {
 	case c == ctrlC[0]:
@@ -143,8 +143,8 @@ func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 	return "", 1
 }
 
-// printablePrefix decodes a run of text from the first n bytes of in. It drops invalid UTF-8 and control characters,
-// which aren't safe to echo, and normalizes spaces.
+// printablePrefix returns the text at the start of the input and the number of bytes consumed. It drops invalid UTF-8
+// and control characters, which aren't safe to echo, and normalizes spaces.
 func printablePrefix(in []byte) (text string, n int) {
 	var b strings.Builder
 	for n < len(in) && in[n] >= ' ' && in[n] != backspace[0] && utf8.FullRune(in[n:]) {

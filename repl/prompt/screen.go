@@ -215,8 +215,8 @@ func moveCursor(n int, direction byte) string {
 // A position is a screen cell, relative to the start of the prompt string.
 type position struct{ row, col int }
 
-// cursorAt returns the cell that follows before in a window cols wide. That depends on the first character of rest,
-// because a wide character that doesn't fit wraps to the next row.
+// cursorAt returns the position of a cursor between the strings before and rest, in a window of cols columns. The first
+// character of rest matters because a wide character that doesn't fit wraps to the next row.
 func cursorAt(before, rest string, cols int) (p position) {
 	next, _ := utf8.DecodeRuneInString(rest + " ")
 	if runewidth.RuneWidth(next) == 0 {
