@@ -41,7 +41,7 @@ func (s Sources) SettingError(name string, err error) error {
 }
 
 // Load fills in the flags missing from the command line, preferring the environment to the config file, and records each
-// source in s. It carries on past errors and returns the first, because the caller needs --log-format to print it.
+// source in s. It returns the first error but keeps loading, because the caller needs --log-format to print that error.
 func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 	path := ""
 	if f := flags.Lookup("config"); f != nil {

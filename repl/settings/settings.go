@@ -26,7 +26,7 @@ import (
 )
 
 // Settings is a node's configuration. The first group of fields holds raw flag values, from which [Settings.Check]
-// derives Level through Seeds.
+// derives the fields from Level to Seeds.
 type Settings struct {
 	Name, Cookie, CookieFile, Cluster string
 	Join                              []string
