@@ -8,10 +8,10 @@
 //
 // Unlike in Jepsen, the evidence comes from inside the nodes:
 //
-//   - Each process (one incarnation of a node) keeps a history. It holds the process's completed operations, with
+//   - Each process (one incarnation of a node) keeps a history. It holds the process's completed writes, with
 //     invocation time, completion time and outcome: ok, refused or unknown, like Jepsen's :ok, :fail and :info. It also
 //     holds the changes that the process made, the order in which others' changes arrived, gate starts and stops,
-//     membership events and faults.
+//     membership events and faults. Reads are recorded only under Raft, and without their results.
 //   - Each reachable node supplies a final read, its [NodeState]: entries, settings, digest, version vector and running
 //     gates.
 //
@@ -36,15 +36,19 @@
 //   - resurrected (changes.go): no final read has an entry whose removal is in the same node's version vector.
 //   - capacity (capacity.go): with all recorded changes on one timeline, vehicles never outnumbered spaces. An excess is
 //     Broken only if a vehicle entered a full lot under Raft.
-//   - gates (gates.go): each gate had one owner, going by the wall-clock times of its starts and stops, and has one in the
-//     final reads. This is weaker than mutual exclusion: several owners are [Allowed] for 5 seconds and none for 10, not
-//     counting faults and an equally long recovery after them. Losing the Raft quorum also excuses having no owner.
-//   - refusals (refusals.go): every refusal (present, absent or full) and every admission by a gate agrees with the model,
-//     replayed up to that point in the deciding process's history. This says nothing about staleness.
+//   - gates (gates.go): each gate had one owner, going by the wall-clock times of its starts and stops and ignoring
+//     anomalies under 5 ms. It also has one in the final reads, which are checked only if no fault is active and every
+//     node is reachable. The promise is weaker than mutual exclusion: a gate is [Allowed] to have several owners for 5
+//     seconds, or no owner for 10. Time during a fault doesn't count, nor do the 5 or 10 seconds after it. Losing the Raft
+//     quorum also excuses having no owner.
+//   - refusals (refusals.go): every refusal of a single vehicle (present, absent or full) agrees with the model, replayed
+//     up to that point in the deciding process's history. By the same model, there was a free space for every acknowledged
+//     admission by a gate. This says nothing about staleness.
 //   - order (order.go, Raft only): each plate's entries and exits are linearizable, according to Porcupine. Plates are
-//     checked separately, as with jepsen.independent. An unacknowledged operation is included, with unbounded times, only
-//     if its change was recorded. Reads are checked by log position, not content, and only among this machine's nodes:
-//     none missed a write that was acknowledged before it began.
+//     checked separately, as with jepsen.independent. An operation with an unknown outcome is included, with unbounded
+//     times, only if its change was recorded. A batch's changes also have unbounded times, except for the first. Reads are
+//     checked by log position, not content, and only among this machine's nodes: none missed a write that was acknowledged
+//     before it began.
 //
 // # Lost changes
 //
@@ -73,6 +77,7 @@
 //   - A running node is unreachable, or the nodes disagree while writes are still arriving.
 //   - A Raft proposer hasn't yet learned that its change committed, so no history has the change's content.
 //   - Convergence or failover was late, but there are signs of a fault that nobody injected (suspected.go).
-//   - A gate anomaly coincides with measured clock skew, or a linearizability violation relies on another machine's clock.
+//   - There was a gate anomaly at any time, and another machine's clock is now off by more than a second.
+//   - A plate's operations aren't linearizable, but at least one of them was timed by another machine's clock.
 //   - The linearizability search timed out.
 package verdict

@@ -188,8 +188,8 @@ func (s *session) transitions() (out []transition) {
 }
 
 // findAnomalies sweeps the timeline for split and orphaned gates. A gate can be orphaned only after its first start,
-// while it exists and some node is running. Blind spots don't count, because only an owner's own history shows which
-// gates it ran.
+// while it exists and some node is running. It never counts as orphaned during a blind spot, because only an owner's own
+// history shows which gates it ran.
 func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 	var gates [lot.MaxGates + 1]struct {
 		owners  int

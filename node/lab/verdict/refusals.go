@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// checkRefusals replays each process's history, and checks every refusal and every admission by a gate against what the
-// process had seen at that point. A decision based on stale data passes.
+// checkRefusals replays each process's history, and checks its recorded refusals and acknowledged gate admissions
+// against what it had seen at that point. An admission only needs a free space. A decision based on stale data passes.
 func (s *session) checkRefusals() Check {
 	c := Check{Name: "refusals", Word: wordFair}
 	if s.completeSince > 0 {

@@ -111,8 +111,8 @@ func (s *session) suspectStaleViews(p *process) {
 	}
 }
 
-// currentSuspectedFault describes a suspected fault that overlaps the wait for convergence or the collection of the
-// evidence, or returns "".
+// currentSuspectedFault describes a suspected fault that overlaps the collection of the evidence or the splitGrace
+// before it, or returns "".
 func (s *session) currentSuspectedFault() string {
 	return mostOverlapping(s.suspectedFaults, period{from: s.Requested.Add(-splitGrace), to: s.Now}).fault
 }
