@@ -70,7 +70,7 @@ const (
 
 // Hindered and Unhindered bracket the periods when a process is degraded, meaning that it may be slow to claim gates or
 // accept writes. They are texts of [Member] records about the process itself. A process is degraded while joining. Under
-// Raft, it starts out degraded, and is so whenever it has no quorum or its links or disks are slow.
+// Raft, it is also degraded at startup, and whenever it has no quorum or its links or disks are slow.
 const (
 	Hindered   = extensionPrefix + "hindered"
 	Unhindered = extensionPrefix + "not hindered"
