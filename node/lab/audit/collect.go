@@ -192,7 +192,8 @@ func sizeOf(h history.History) int {
 	return size
 }
 
-// dropOldest evicts the older segment of the largest two-segment history or, failing that, the largest history.
+// dropOldest evicts the older segment of the largest two-segment history. If there is none, it evicts the largest
+// history entirely.
 func (hs *historySet) dropOldest() {
 	slices.SortStableFunc(hs.all, func(a, b history.History) int {
 		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b)))

@@ -13,7 +13,8 @@ import (
 
 // completeHistories reconstructs the changes that no process recorded:
 //   - Under Raft, a proposal can commit after its author has died. It is dated to when the author was last seen.
-//   - Loaded entries have a synthetic author, which keeps no history. They are dated to when a process first saw them.
+//   - Entries loaded from a saved lot have a synthetic author, which keeps no history. They are dated to when a process
+//     first saw them.
 func (a *Auditor) completeHistories(all []history.History, states []verdict.NodeState, running map[lot.Host]bool) []history.History {
 	for i := range all {
 		h := &all[i]
