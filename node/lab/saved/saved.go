@@ -1,7 +1,7 @@
 // Package saved loads the vehicles from a saved lot, preserving each entry's node, gate and time.
 //
 // Every change needs an author, but the process that made a saved entry may be long gone. Loaded entries therefore get
-// a synthetic author: a replica with the original node's name and a reserved incarnation. [Load] derives it from a hash
+// a synthetic author: a replica with the original node's name and a special incarnation. [Load] derives it from a hash
 // of the vehicles, which makes loading deterministic.
 package saved
 
@@ -17,7 +17,8 @@ import (
 	"parking/node/core/replica"
 )
 
-// A synthetic author's incarnation is authorPrefix, which real processes don't use, followed by a 40-bit hash.
+// A synthetic author's incarnation is authorPrefix followed by a 40-bit hash. A real process's incarnation is random,
+// so it has a 1 in 2^24 chance of starting with the same prefix.
 const (
 	authorPrefix   = 0x6c6f61 << 40
 	authorHashMask = 1<<40 - 1
