@@ -46,7 +46,7 @@ func (cs *changes) add(c *record) {
 	}
 }
 
-// presence reports whether p is parked. As in the add-wins set, it is if it has an entry that no exit has observed.
+// presence reports whether p is parked, meaning that it has an entry that no exit has observed (add wins).
 func (cs *changes) presence(k knowledge, p lot.Plate) (in, isSure bool) {
 	var removed changeSet
 	for _, c := range slices.Backward(cs.vehicles[p]) {

@@ -69,7 +69,8 @@ func (t *teller) writeFault(prompt *process, command string) {
 	t.writeStep(prompt.at("%s", command))
 }
 
-// pause writes an open-ended "pause" of p, provided that another node is awake to run it.
+// pause writes a "pause" of p, provided that another node is awake to run it. It has no duration because a later step
+// ends it.
 func (t *teller) pause(p *process, r *record) {
 	others := slices.DeleteFunc(t.awake(), func(o *process) bool { return o == p })
 	if !p.isAwake() || len(others) == 0 {
