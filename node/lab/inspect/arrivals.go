@@ -34,7 +34,7 @@ type origin struct {
 	way       event.Way
 	from      string // the sender
 	overtaken bool   // already superseded on arrival
-	isCopy    bool   // records receiving a push, possibly redundant, rather than applying the change
+	isCopy    bool   // the run only counts direct pushes, even of changes that the replica already had
 }
 
 func (a *arrivals) addApplied(e event.Applied) {
