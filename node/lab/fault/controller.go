@@ -11,7 +11,7 @@
 //     [Direct] connections, which bypass injected faults, so they work across the partition.
 //  3. Each node merges the record (record.go) and, if it is an endpoint, adds the fault to its [Table] (state.go).
 //  4. In the background, every node retries the peers that haven't acknowledged its records, runs anti-entropy, and
-//     probes for restarts, which clear a node's faults (reconcile.go).
+//     probes for restarts, which clear a node's faults unless they were injected with --keep (reconcile.go).
 //
 // Healing removes links from the record and spreads the same way (heal.go). A fully healed record remains as a
 // tombstone, so that a node that missed the heal can't resurrect the fault.

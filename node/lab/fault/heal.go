@@ -106,8 +106,8 @@ func (c *Controller) Heal(
 	return healed, unreached, apart, c.checkNameConflicts(ctx, before, results)
 }
 
-// checkNameConflicts returns an error if one of processes or c.newcomers is running although its name responded from a
-// different address in results.
+// checkNameConflicts returns an error if one of processes or c.newcomers is still running even though results has a
+// reply from a node with the same name at another address.
 func (c *Controller) checkNameConflicts(ctx context.Context, processes []cluster.Member, results round) error {
 	for _, m := range c.newcomers.Range {
 		processes = append(processes, m.(cluster.Member))

@@ -211,7 +211,8 @@ func sortNames(names []string) []string {
 	return slices.Compact(slices.DeleteFunc(names, func(name string) bool { return !lot.ValidName(name) }))
 }
 
-// handleResume ends the selected pauses that this node reports. See [wire.ResumeRequest] for the other options.
+// handleResume ends the selected pauses that this node started or adopted. See [wire.ResumeRequest] for the other
+// options.
 func (c *Controller) handleResume(by lot.Host, req *wire.ResumeRequest) *wire.ResumeReply {
 	reply := &wire.ResumeReply{}
 	if c.CheckFaults() != nil {

@@ -303,7 +303,7 @@ func (c *Controller) reportedPauses() (all []Fault) {
 }
 
 // watchPauses keeps checking this machine's pauses until ctx is done. It polls only while there are pauses or other
-// faults. Otherwise no cut can hide a new pause, which will show up as a membership change.
+// faults, since a new pause shows up as a membership change unless a cut hides it.
 func (c *Controller) watchPauses(ctx context.Context) {
 	if c.cfg.Ready(ctx) != nil {
 		return

@@ -159,8 +159,8 @@ func (r record) withEndpoint(name string, e endpoint) record {
 	return r
 }
 
-// afterExit returns r updated for an endpoint's crash or graceful leave. Pauses and clock skew end with the process. A
-// leave also heals the node's links unless Keep is set, whereas after a crash they stay until
+// afterExit returns r updated for an endpoint's crash or graceful leave. Pauses and clock skew end with the process.
+// Unless Keep is set, the node's links heal too: immediately after a leave, or after a crash once
 // [Controller.checkEndpoints] sees the restart.
 func (r record) afterExit(name string, how wire.KnownFaults_End_Life, at time.Time) record {
 	e, isEndpoint := r.endpoints[name]

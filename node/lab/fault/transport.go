@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// TCP's initial retransmission timeouts for data and for a SYN. They double with each further loss (RFC 6298).
+	// TCP's minimum retransmission timeouts for data and for a SYN. They double with each further loss (RFC 6298).
 	retransmitTimeout = 200 * time.Millisecond
 	synTimeout        = time.Second
 	// maxDelayedPackets bounds memory use. Excess packets are dropped, as by a full buffer.
