@@ -36,8 +36,8 @@ type segment struct {
 
 func (s *segment) isOnHold() bool { return s.isHeld != nil && *s.isHeld }
 
-// NewPipe returns a Pipe whose writers block once maxSize bytes are buffered; 0 means no limit. Read calls blocked with
-// the pipe's lock held, and stalls for as long as it returns a channel. Closing that channel makes Read check again.
+// NewPipe returns a Pipe whose writers block once maxSize bytes are buffered; 0 means no limit. Reads stall while the
+// blocked callback returns a non-nil channel, and check again when it is closed. The callback runs with the pipe locked.
 func NewPipe(maxSize int, blocked func() <-chan struct{}) *Pipe {
 	return &Pipe{maxSize: maxSize, blocked: blocked}
 }
@@ -89,7 +89,7 @@ func (p *Pipe) End(err error, due time.Time) {
 	}
 }
 
-// Hasten brings forward to due every delivery that is scheduled for later.
+// Hasten caps the delivery time of all queued data at due.
 func (p *Pipe) Hasten(due time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -176,7 +176,7 @@ func (p *Pipe) setDeadline(deadline *time.Time, t time.Time) {
 	p.changed.Send()
 }
 
-// wait releases p.mu and sleeps until the pipe changes, blocked is closed, or until (if nonzero) passes.
+// wait releases p.mu and sleeps until the pipe changes, blocked is closed, or the deadline (if nonzero) passes.
 func (p *Pipe) wait(blocked <-chan struct{}, until time.Time) {
 	changed := p.changed.Next()
 	p.mu.Unlock()

@@ -47,8 +47,8 @@ type Network struct {
 type Carrier interface {
 	// CarryPacket calls deliver when the packet should arrive. To drop the packet, it never calls deliver.
 	CarryPacket(from, to string, packet []byte, deliver func())
-	// OpenStream is called when from dials to, and returns a CarryWrite for each direction. It runs with the network's
-	// lock held.
+	// OpenStream returns a CarryWrite for each direction of a new stream; from is the dialler's address. It runs with
+	// the network's lock held.
 	OpenStream(from, to string) (there, back CarryWrite)
 }
 
@@ -175,7 +175,7 @@ func (n *Network) Host(ip string, port int) (*Host, error) {
 // A stream is a simulated TCP connection. Unlike net.Pipe, it buffers writes: a writer that blocked while holding a
 // contended mutex would stall synctest's clock.
 type stream struct {
-	from, to       *Host // from dialled to
+	from, to       *Host // the client's and the server's host
 	client, server *conn
 	once           sync.Once
 }
