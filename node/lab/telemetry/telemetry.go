@@ -54,7 +54,7 @@ func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 	return t, nil
 }
 
-// Handler serves the metrics, to at most eight concurrent scrapes.
+// Handler serves the metrics. It rejects a scrape if eight are already in flight.
 func (t *Telemetry) Handler() http.Handler {
 	return promhttp.HandlerFor(t.registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(t.log.Handler(), slog.LevelWarn),
