@@ -3,7 +3,8 @@ package testkit
 import "testing"
 
 // CheckAllocs fails the test if f, which handles the given number of changes per call, averages more than limit
-// allocations per change. Unlike timings, allocation counts don't depend on the machine. It skips the test under -race.
+// allocations per change, counted across all goroutines. Unlike timings, allocation counts don't depend on the machine.
+// It skips the test under -race.
 func CheckAllocs(t *testing.T, limit float64, changes int, f func()) {
 	t.Helper()
 	if Race {

@@ -26,7 +26,7 @@ func (o *Output) String() string {
 	return o.text.String()
 }
 
-// Poll is like the function [Poll], but passes holds the text and reruns it only after new output.
+// Poll is like the function [Poll], but for a condition on the text so far, which it rechecks only after new output.
 func (o *Output) Poll(limit time.Duration, holds func(text string) bool) bool {
 	checked := -1
 	return Poll(limit, func() bool {
