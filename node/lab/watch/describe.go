@@ -44,8 +44,8 @@ func (t *Tracer) describe(b *batch) []*Event {
 	return mergeGateEvents(events)
 }
 
-// stepEvents converts a to a change or merge event. A local change is followed by one KindLost event per peer that an
-// injected fault keeps it from reaching.
+// stepEvents converts one step to a change or merge event. A local change is followed by one KindLost event per peer that
+// an injected fault keeps it from reaching.
 func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 	e := &Event{Kind: kind, Taken: &a.Spaces.Taken, Spaces: a.Spaces.Total}
 	e.Digest = shortDigest(a.Digest)

@@ -7,7 +7,7 @@ import (
 )
 
 // "Details" are KindCopy events and GroupState.Tail. They multiply the cost of a node's stream and only some of the
-// page's subjects show them, so the hub requests them on demand.
+// page's views (see Slide.Subject) show them, so the hub requests them on demand.
 
 var errDetailsChanged = errors.New("the hub needs other details")
 

@@ -58,7 +58,7 @@ const (
 // An Event is one JSON line of the stream described in docs/page.md. Its Kind determines which fields are set.
 //
 // Changes are identified by dots: larry/5677abcd:5 is the fifth change made by process larry/5677abcd. A stream starts
-// with a snapshot, and sends another whenever it has had to drop events.
+// with a snapshot, and more may follow, for example to make up for dropped events.
 type Event struct {
 	Kind string `json:"kind"`
 	At   Millis `json:"at"`             // never decreases within a stream
@@ -159,7 +159,7 @@ type NodeState struct {
 	Sees    []string     `json:"sees"`
 
 	Gone map[string]member.Status `json:"gone,omitempty"` // members that it doesn't consider alive; Sees lists the rest
-	Seen []string                 `json:"seen,omitempty"` // its version vector, truncated to maxRanges ranges of dots
+	Seen []string                 `json:"seen,omitempty"` // the dots it has seen, truncated to maxRanges ranges
 
 	Why string `json:"why,omitempty"` // the reason for StateUnheard
 	// Started is the process's start time, or 0 if it hasn't responded yet.

@@ -146,7 +146,7 @@ func (m *merger) release(until Millis) {
 // fault report.
 func (m *merger) annotate(e *Event) (isNew bool) {
 	if len(m.made)+len(m.lost) > maxHeld {
-		clear(m.made) // costs only the arrows for changes in flight
+		clear(m.made) // the page just won't draw arrows for the changes now in flight
 		clear(m.lost)
 	}
 	switch e.Kind {

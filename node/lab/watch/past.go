@@ -55,8 +55,8 @@ type clusterState struct {
 	faults     map[FaultID]*FaultState // active faults
 }
 
-// describePast turns replayed events into a stream: a snapshot followed by up to maxPast events. The snapshot is no
-// earlier than since, because all may have gaps before then.
+// describePast turns replayed events into a stream: a snapshot followed by up to maxPast events. The input may have gaps
+// before the time since, so the snapshot is never earlier than that.
 func describePast(from string, all []*Event, since Millis) []*Event {
 	slices.SortStableFunc(all, compareTimes)
 	c := clusterState{

@@ -68,7 +68,7 @@ func (c Client) Events(ctx context.Context, receive func(events []*Event, now ti
 		return err
 	}
 	defer stream.Close()
-	defer cancel() // must run before Close, which would otherwise drain the stream
+	defer cancel() // abort the call before Close runs
 	for stream.Receive() {
 		events, err := decode(stream.Msg().GetEvents())
 		if err != nil {

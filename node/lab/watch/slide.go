@@ -35,7 +35,7 @@ type Slide struct {
 	Failures int         `json:"failures,omitempty"` // failed steps so far
 
 	Question   string `json:"question,omitempty"`   // asks the viewer for a prediction, in HTML
-	Choices    string `json:"choices,omitempty"`    // HTML buttons or input field, until the question is answered
+	Choices    string `json:"choices,omitempty"`    // until answered: HTML buttons or input, whose value goes to page.Presenter.Next
 	Prediction string `json:"prediction,omitempty"` // the viewer's answer
 	Judgement  string `json:"judgement,omitempty"`  // feedback on the prediction, in HTML
 	IsRight    bool   `json:"isRight,omitempty"`

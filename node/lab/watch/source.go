@@ -39,7 +39,8 @@ type Source struct {
 func (h *Hub) follow(ctx context.Context, s Source) {
 	heard := time.Now()
 	canFollow := true
-	var firstBreak time.Time // a crash is backdated to this, since the port may accept connections a moment longer
+	// A crash is backdated to when the stream first broke, since the port may accept connections a moment longer.
+	var firstBreak time.Time
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		begin := time.Now()
 		var err error

@@ -32,7 +32,7 @@ type Tracer struct {
 	Bus     *event.Bus
 	Ledger  *replica.Store
 	Links   *fault.Table             // faults on this node's links
-	Faults  func() []fault.Fault     // all active faults known to this node
+	Faults  func() []fault.Fault     // see [fault.Controller.InForce]
 	Members func() []cluster.Member  // this node's view of the membership
 	Running func() []lot.GateID      // local gates
 	Page    func() string            // address of this node's live page, or ""
