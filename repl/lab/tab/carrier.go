@@ -30,9 +30,9 @@ type message struct {
 	IsTCP bool         `json:"tcp,omitempty"`
 	contents
 
-	left    time.Duration // the time that a held message still needs
-	timer   *time.Timer
-	deliver func()
+	remaining time.Duration // the time that a held message still needs
+	timer     *time.Timer
+	deliver   func()
 }
 
 // A carrier carries the messages between the nodes, and lets the user lose them or hold them back. It implements
@@ -57,7 +57,7 @@ type delivery struct{ from, to, dot string }
 
 func newCarrier(n *nodes, emit func(any)) *carrier {
 	c := &carrier{nodes: n, emit: emit, inFlight: make(map[int]*message), arrived: make(map[delivery]watch.Millis)}
-	n.network.Carrier, n.dropped = c, c.reportStopped
+	n.network.Carrier, n.onDrop = c, c.reportStopped
 	return c
 }
 
@@ -76,10 +76,10 @@ func (c *carrier) reportStopped(from, toAddress string, packet []byte) {
 
 // OpenStream implements simnet.Carrier.
 func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
-	s := &streamReader{keyLog: &c.nodes.keyLog}
-	direction := func(from, to string, isAnswer bool) simnet.CarryWrite {
+	s := &streamSniffer{keyLog: &c.nodes.keyLog}
+	direction := func(from, to string, fromServer bool) simnet.CarryWrite {
 		return func(data []byte, deliver func()) {
-			c.carry(from, to, data, &message{contents: s.read(data, isAnswer), IsTCP: true, deliver: deliver})
+			c.carry(from, to, data, &message{contents: s.read(data, fromServer), IsTCP: true, deliver: deliver})
 		}
 	}
 	return direction(from, to, false), direction(to, from, true)
@@ -135,9 +135,9 @@ func (c *carrier) handle(action string, id int) {
 	switch m := c.inFlight[id]; {
 	case m == nil:
 	case action == "release" && m.State == "held":
-		c.send(m, m.left)
+		c.send(m, m.remaining)
 	case action == "hold" && m.timer.Stop():
-		m.left = time.Duration(float64(m.Due-now()) * float64(time.Millisecond))
+		m.remaining = time.Duration(float64(m.Due-now()) * float64(time.Millisecond))
 		c.report(m, "held")
 	case action == "lose" && (m.timer.Stop() || m.State == "held"):
 		c.report(m, "lost")

@@ -37,11 +37,11 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 		t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
 		err = exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger)
 	}
-	t.judge(err)
+	t.showResult(err)
 }
 
-// judge shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.
-func (t *Tab) judge(failure error) {
+// showResult shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.
+func (t *Tab) showResult(failure error) {
 	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
 	t.slides.Update(func(s *watch.Slide) {
 		s.Session, s.Headings, s.IsRight = "Exercise for lesson "+l.Title, "", failure == nil

@@ -43,9 +43,9 @@ type nodes struct {
 	keys      *cookie.Keys
 	keyLog    keyLog
 	network   *simnet.Network
-	dropped   func(from, toAddress string, packet []byte) // learns of each packet that a fault drops; may be nil
+	onDrop    func(from, toAddress string, packet []byte) // learns of each packet that a fault drops; may be nil
 	delayed   sync.Map                                    // when data that a fault has held up was sent, keyed by its ciphertext
-	timerSet  func(name string, t raft.Timer)             // learns of each change to an election timer; may be nil
+	onTimer   func(name string, t raft.Timer)             // learns of each change to an election timer; may be nil
 	hub       *watch.Hub
 	histories history.Memory
 	board     fault.MemoryBoard
@@ -70,20 +70,20 @@ func newNodes(ledger string, hub *watch.Hub) (*nodes, error) {
 // A process is one run of a node, from its start to its end. It implements repl.Session.
 type process struct {
 	repl.Engine
-	node  *node.Node
-	host  *simnet.Host
-	flags []string
-	disk  [2]string // the key in nodes.disks; empty without --data
-	shell repl.Shell
-	leave context.CancelFunc
-	kill  func()
-	life  context.Context // ends with the process
-	end   context.CancelFunc
+	node     *node.Node
+	host     *simnet.Host
+	flags    []string
+	disk     [2]string // the key in nodes.disks; empty without --data
+	shell    repl.Shell
+	leave    context.CancelFunc
+	kill     func()
+	lifetime context.Context // ends with the process
+	exit     context.CancelFunc
 
-	isListed bool // other nodes can find this one; guarded by nodes.mu
+	isPublished bool // other nodes can find this one; guarded by nodes.mu
 }
 
-func (p *process) runs() bool { return p.life.Err() == nil }
+func (p *process) isRunning() bool { return p.lifetime.Err() == nil }
 
 // Exec implements repl.Session.
 func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) (err error) {
@@ -93,12 +93,12 @@ func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(p.life, cancel)()
-	if p.runs() {
+	defer context.AfterFunc(p.lifetime, cancel)()
+	if p.isRunning() {
 		err = p.Engine.Exec(ctx, line, opt, out, remarks)
 	}
 	switch {
-	case !p.runs():
+	case !p.isRunning():
 		return lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, p.node.Name())
 	case errors.Is(err, repl.ErrDie):
 		time.AfterFunc(time.Millisecond, p.kill) // so that the page gets the event about this command
@@ -137,7 +137,7 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 		return nil, lot.Refuse(lot.Refused, `this page only has room for %d nodes, including dead ones; for more, run "parking lab"`, limit)
 	case i < 0:
 		i = len(n.latest)
-	case n.latest[i].runs():
+	case n.latest[i].isRunning():
 		return nil, lot.Refuse(lot.Refused, "%s is already running", name)
 	}
 	p = &process{flags: flags}
@@ -171,27 +171,27 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 // run runs a process, and sends its events to the hub.
 func (n *nodes) run(p *process) {
 	membership, leave := context.WithCancel(context.Background())
-	p.life, p.end = context.WithCancel(context.Background())
+	p.lifetime, p.exit = context.WithCancel(context.Background())
 	p.leave, p.kill = leave, func() {
 		n.histories.MarkKilled(p.node.Self, p.node.History())
 		n.detachDisk(p)
-		p.end()
+		p.exit()
 		_ = p.host.Shutdown()
 		leave() // Go cannot kill goroutines, so the node leaves, but without a network
 	}
 	event.On[raft.Timer](p.node.Events()).Attach(func(t raft.Timer) {
-		if n.timerSet != nil && p.runs() {
-			n.timerSet(p.node.Name(), t)
+		if n.onTimer != nil && p.isRunning() {
+			n.onTimer(p.node.Name(), t)
 		}
 	})
 	tracer := p.node.Tracer()
 	tracer.AtOnce = true
 	n.running.Go(func() {
 		n.hub.Follow(context.Background(), watch.Source{
-			Host: p.node.Self, Dead: func() bool { return !p.runs() },
+			Host: p.node.Self, Dead: func() bool { return !p.isRunning() },
 			Events: func(_ context.Context, receive func([]*watch.Event, time.Time) error) error {
-				return tracer.Follow(p.life, func(events []*watch.Event, now time.Time) error {
-					if err := p.life.Err(); err != nil {
+				return tracer.Follow(p.lifetime, func(events []*watch.Event, now time.Time) error {
+					if err := p.lifetime.Err(); err != nil {
 						return err
 					}
 					return receive(events, now)
@@ -200,7 +200,7 @@ func (n *nodes) run(p *process) {
 		})
 	})
 	n.running.Go(func() {
-		defer p.end()
+		defer p.exit()
 		_ = p.node.Run(membership) // Start reports why a node has not started
 	})
 }
@@ -210,7 +210,7 @@ func (n *nodes) run(p *process) {
 func (n *nodes) detachDisk(p *process) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if d := n.disks[p.disk]; d != nil && p.runs() {
+	if d := n.disks[p.disk]; d != nil && p.isRunning() {
 		n.disks[p.disk] = d.AfterKill()
 	}
 }
@@ -258,12 +258,12 @@ func (n *nodes) start(ctx context.Context, names, flags []string, limit int) err
 func (n *nodes) End(ctx context.Context, name string, how session.Ending) error {
 	p := n.find(name)
 	switch {
-	case how == session.Kill && p.runs():
+	case how == session.Kill && p.isRunning():
 		p.kill()
 	case how == session.Leave:
 		p.leave()
 	}
-	if !wait.Until(ctx, p.life.Done()) {
+	if !wait.Until(ctx, p.lifetime.Done()) {
 		return fmt.Errorf("%s still runs: %w", name, context.Cause(ctx))
 	}
 	return nil
@@ -286,7 +286,7 @@ func (n *nodes) Shell(name string) *repl.Shell { return &n.find(name).shell }
 
 // Running implements session.Nodes.
 func (n *nodes) Running() (names []string) {
-	for _, p := range n.all((*process).runs) {
+	for _, p := range n.filter((*process).isRunning) {
 		names = append(names, p.node.Name())
 	}
 	return names
@@ -295,15 +295,15 @@ func (n *nodes) Running() (names []string) {
 // Check implements session.Nodes. It finds no error, because the user may kill any node while a session plays.
 func (n *nodes) Check() error { return nil }
 
-// all returns the latest processes that fulfil a condition.
-func (n *nodes) all(isWanted func(*process) bool) []*process {
+// filter returns the latest processes that fulfil a condition.
+func (n *nodes) filter(match func(*process) bool) []*process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(n.latest), func(p *process) bool { return !isWanted(p) })
+	return slices.DeleteFunc(slices.Clone(n.latest), func(p *process) bool { return !match(p) })
 }
 
 // first returns the first of the latest processes that fulfils a condition, or nil.
-func (n *nodes) first(isWanted func(*process) bool) *process { return append(n.all(isWanted), nil)[0] }
+func (n *nodes) first(match func(*process) bool) *process { return append(n.filter(match), nil)[0] }
 
 // find returns the latest process of the node with this name or this address, or nil.
 func (n *nodes) find(nameOrAddr string) *process {
@@ -313,12 +313,12 @@ func (n *nodes) find(nameOrAddr string) *process {
 // isDead reports whether a node has run, and runs no more.
 func (n *nodes) isDead(name string) bool {
 	p := n.find(name)
-	return p != nil && !p.runs()
+	return p != nil && !p.isRunning()
 }
 
 // close makes all nodes leave, and waits for their end.
 func (n *nodes) close() {
-	for _, p := range n.all((*process).runs) {
+	for _, p := range n.filter((*process).isRunning) {
 		p.leave()
 	}
 	n.running.Wait()
@@ -332,8 +332,8 @@ type witness struct {
 }
 
 func (w witness) Dropped(packet []byte, to member.Address) {
-	if w.nodes.dropped != nil {
-		w.nodes.dropped(w.name, to.Addr, packet)
+	if w.nodes.onDrop != nil {
+		w.nodes.onDrop(w.name, to.Addr, packet)
 	}
 }
 
@@ -352,12 +352,12 @@ func (directory) Accept(_, _ []string) error { return nil }
 func (d directory) Publish(string, uint64) error {
 	d.nodes.mu.Lock()
 	defer d.nodes.mu.Unlock()
-	d.self.isListed = true
+	d.self.isPublished = true
 	return nil
 }
 
 func (d directory) Neighbours() (all []node.Neighbour, err error) {
-	for _, p := range d.nodes.all(func(p *process) bool { return p != d.self && p.isListed && p.runs() }) {
+	for _, p := range d.nodes.filter(func(p *process) bool { return p != d.self && p.isPublished && p.isRunning() }) {
 		all = append(all, node.Neighbour{Name: p.node.Name(), Addr: p.host.Addr(), Incarnation: p.node.Self.Incarnation})
 	}
 	return all, nil

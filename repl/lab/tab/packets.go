@@ -47,8 +47,8 @@ type part struct {
 	RejectHint uint64 `json:"rejectHint,omitempty"`
 }
 
-// or returns the more important one of two descriptions, with the parts of both.
-func (c contents) or(other contents) contents {
+// merge returns the more important one of two descriptions, with the parts of both.
+func (c contents) merge(other contents) contents {
 	parts := append(c.Parts, other.Parts...)
 	if c.What == "" || c.IsRoutine && other.What != "" && !other.IsRoutine {
 		c = other
@@ -69,7 +69,7 @@ var swimMessages = map[byte]contents{
 }
 
 // These first bytes begin messages that contain other messages.
-const compoundMessage, serfMessage, checkedMessage = 7, 8, 12
+const compoundMessage, serfMessage, crcMessage = 7, 8, 12
 
 // readPacket describes a packet of Serf for a node with this replica. The packet has two bytes, the name of the cluster,
 // one byte, a nonce, and the encrypted message.
@@ -78,19 +78,19 @@ func readPacket(keys *cookie.Keys, packet []byte, receiver *replica.Store) conte
 	gcm, _ := cipher.NewGCM(block)
 	cluster, sealed := packet[2:2+packet[1]], packet[3+packet[1]:]
 	plain, _ := gcm.Open(nil, sealed[:gcm.NonceSize()], sealed[gcm.NonceSize():], cluster)
-	return readGossip(plain, receiver).or(contents{What: "news about the members", IsRoutine: true})
+	return readGossip(plain, receiver).merge(contents{What: "news about the members", IsRoutine: true})
 }
 
 func readGossip(m []byte, receiver *replica.Store) (c contents) {
 	switch {
 	case len(m) < 2:
-	case m[0] == checkedMessage:
+	case m[0] == crcMessage:
 		return readGossip(m[5:], receiver)
 	case m[0] == compoundMessage: // the number of messages, their lengths, and the messages
 		count := int(m[1])
 		for i, rest := 0, m[2+2*count:]; i < count; i++ {
 			length := binary.BigEndian.Uint16(m[2+2*i:])
-			c, rest = c.or(readGossip(rest[:length], receiver)), rest[length:]
+			c, rest = c.merge(readGossip(rest[:length], receiver)), rest[length:]
 		}
 	case m[0] == serfMessage:
 		var event struct{ Payload []byte }
@@ -119,11 +119,11 @@ func describeChanges(changes []crdt.Mutation) (c contents) {
 		dots = append(dots, watch.DotID(lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq}))
 		switch m.Kind {
 		case crdt.Entry:
-			c = c.or(contents{What: "the entry of " + string(m.Plate)})
+			c = c.merge(contents{What: "the entry of " + string(m.Plate)})
 		case crdt.Exit:
-			c = c.or(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // its entry has the plate
+			c = c.merge(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // its entry has the plate
 		default:
-			c = c.or(contents{What: "a change to a gate or setting", IsRoutine: true})
+			c = c.merge(contents{What: "a change to a gate or setting", IsRoutine: true})
 		}
 	}
 	c.Dots = dots

@@ -33,34 +33,34 @@ func (k *keyLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A streamReader describes the writes to one stream, in both directions.
-type streamReader struct {
+// A streamSniffer describes the writes to one stream, in both directions.
+type streamSniffer struct {
 	keyLog *keyLog
 
-	mu      sync.Mutex
-	random  string // the random number of the TLS client; empty if the stream belongs to Serf
-	client  decrypter
-	server  decrypter
-	headers *hpack.Decoder    // nil unless the stream carries HTTP/2
-	calls   map[uint32]string // the names of the open calls, by the ID of their HTTP/2 stream
+	mu           sync.Mutex
+	clientRandom string // the random number of the TLS client; empty if the stream belongs to Serf
+	client       decrypter
+	server       decrypter
+	headers      *hpack.Decoder    // nil unless the stream carries HTTP/2
+	calls        map[uint32]string // the names of the open calls, by the ID of their HTTP/2 stream
 }
 
 const tlsHandshake, tlsHeader = 0x16, 5
 
-func (s *streamReader) read(data []byte, isAnswer bool) contents {
+func (s *streamSniffer) read(data []byte, fromServer bool) contents {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.random == "" {
-		if isAnswer || len(data) < 43 || data[0] != tlsHandshake {
+	if s.clientRandom == "" {
+		if fromServer || len(data) < 43 || data[0] != tlsHandshake {
 			return contents{What: "its list of members, or a probe", IsRoutine: true}
 		}
-		s.random = hex.EncodeToString(data[11:43])
+		s.clientRandom = hex.EncodeToString(data[11:43])
 	}
 	side, label := &s.client, "CLIENT"
-	if isAnswer {
+	if fromServer {
 		side, label = &s.server, "SERVER"
 	}
-	if secret, ok := s.keyLog.secrets.LoadAndDelete(label + s.random); ok {
+	if secret, ok := s.keyLog.secrets.LoadAndDelete(label + s.clientRandom); ok {
 		side.setSecret(secret.([]byte))
 	}
 	side.decrypt(data)
@@ -69,8 +69,8 @@ func (s *streamReader) read(data []byte, isAnswer bool) contents {
 	}
 	switch {
 	case s.headers != nil:
-		return s.readCalls(side, isAnswer)
-	case isAnswer: // an acknowledgement on a lane, or the first frame of an HTTP/2 server
+		return s.readRPCs(side, fromServer)
+	case fromServer: // an acknowledgement on a lane, or the first frame of an HTTP/2 server
 		side.plain = nil
 		return contents{}
 	}
@@ -81,7 +81,7 @@ func (s *streamReader) read(data []byte, isAnswer bool) contents {
 type decrypter struct {
 	ciphers       []cipher.AEAD // crypto/tls uses ChaCha20, unless the processor has instructions for AES
 	iv            []byte
-	count         uint64 // the number of decrypted records
+	seq           uint64 // the number of decrypted records
 	sealed, plain []byte // the bytes that nobody has read yet
 }
 
@@ -101,9 +101,9 @@ func (d *decrypter) decrypt(data []byte) {
 	d.sealed = append(d.sealed, data...)
 	for record := cutFrame(&d.sealed, 3, 2, tlsHeader); record != nil; record = cutFrame(&d.sealed, 3, 2, tlsHeader) {
 		for _, c := range d.ciphers {
-			nonce := binary.BigEndian.AppendUint64(d.iv[:4:4], binary.BigEndian.Uint64(d.iv[4:])^d.count)
+			nonce := binary.BigEndian.AppendUint64(d.iv[:4:4], binary.BigEndian.Uint64(d.iv[4:])^d.seq)
 			if plain, err := c.Open(nil, nonce, record[tlsHeader:], record[:tlsHeader]); err == nil {
-				d.plain, d.count = append(d.plain, plain[:len(plain)-1]...), d.count+1 // the last byte is the type of the record
+				d.plain, d.seq = append(d.plain, plain[:len(plain)-1]...), d.seq+1 // the last byte is the type of the record
 				break
 			}
 		}
@@ -126,8 +126,8 @@ func cutFrame(buffer *[]byte, offset, size, header int) (frame []byte) {
 	return frame
 }
 
-// calls describes the request and the answer of the calls that the page shows.
-var calls = map[string][2]contents{
+// rpcMessages describes the request and the answer of the calls that the page shows.
+var rpcMessages = map[string][2]contents{
 	"Hello":  {{What: "a request to join"}, {What: "the answer to its request to join"}},
 	"Digest": {{What: "a request for its digest", IsRoutine: true}, {What: "a digest", IsRoutine: true}},
 	"Pull":   {{What: "a request for missing changes"}, {What: "the missing changes, if any"}},
@@ -136,23 +136,23 @@ var calls = map[string][2]contents{
 	"Order":  {{What: "an order for a gate"}, {What: "the answer to the order"}},
 }
 
-// readCalls describes the frames of HTTP/2 (RFC 9113, section 4.1) that a side has written. It reports a request when the
+// readRPCs describes the frames of HTTP/2 (RFC 9113, section 4.1) that a side has written. It reports a request when the
 // client sends the headers of a call, and an answer when the server sends the first data for this call.
-func (s *streamReader) readCalls(side *decrypter, isAnswer bool) (c contents) {
+func (s *streamSniffer) readRPCs(side *decrypter, fromServer bool) (c contents) {
 	const header, dataFrame, headersFrame = 9, 0, 1
 	for frame := cutFrame(&side.plain, 0, 3, header); frame != nil; frame = cutFrame(&side.plain, 0, 3, header) {
 		kind, id := frame[3], binary.BigEndian.Uint32(frame[5:])
 		switch {
-		case kind == headersFrame && !isAnswer:
+		case kind == headersFrame && !fromServer:
 			fields, _ := s.headers.DecodeFull(frame[header:])
 			for _, f := range fields {
 				if f.Name == ":path" {
 					s.calls[id] = path.Base(f.Value)
 				}
 			}
-			c = c.or(calls[s.calls[id]][0]).or(contents{Parts: []part{{Type: s.calls[id]}}})
-		case kind == dataFrame && isAnswer && len(frame) > header:
-			c = c.or(calls[s.calls[id]][1]).or(contents{Parts: []part{{Type: s.calls[id], IsAnswer: true}}})
+			c = c.merge(rpcMessages[s.calls[id]][0]).merge(contents{Parts: []part{{Type: s.calls[id]}}})
+		case kind == dataFrame && fromServer && len(frame) > header:
+			c = c.merge(rpcMessages[s.calls[id]][1]).merge(contents{Parts: []part{{Type: s.calls[id], IsAnswer: true}}})
 			delete(s.calls, id) // the rest of the answer waits behind this part
 		}
 	}
@@ -175,11 +175,11 @@ func readLane(side *decrypter) (c contents) {
 		var m wire.PushRequest
 		_ = proto.Unmarshal(frame[4:], &m)
 		changes, _ := crdt.Decode(m.GetDelta())
-		c = c.or(describeChanges(changes))
+		c = c.merge(describeChanges(changes))
 		for _, encoded := range m.GetGroup().GetFrames() {
 			var f raft.Frame
 			_ = f.Decode(encoded.GetMessage()) // a part of a large snapshot gets no description
-			c = c.or(describeRaft(f.Summary()))
+			c = c.merge(describeRaft(f.Summary()))
 		}
 	}
 	return c

@@ -78,9 +78,9 @@ type Tab struct {
 	send func(event []byte)
 }
 
-// startTime is the time that the tab gives three nodes to start. It does not depend on the ledger, so a comparison can
+// startupTime is the time that the tab gives three nodes to start. It does not depend on the ledger, so a comparison can
 // repeat each input at the same moment under both ledgers.
-const startTime = time.Second
+const startupTime = time.Second
 
 // joinTime is the time in which all nodes learn of a node that has become ready.
 const joinTime = 200 * time.Millisecond
@@ -101,7 +101,7 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 		return nil, err
 	}
 	t.carrier = newCarrier(t.nodes, t.emit)
-	t.nodes.timerSet = t.reportTimer
+	t.nodes.onTimer = t.reportTimer
 	if s.Lesson != 0 {
 		t.slides = slides.New(t.lesson.Script, hub)
 	}
@@ -114,7 +114,7 @@ func (t *Tab) start(ctx context.Context) error {
 	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse a command before the pause ends
 	switch {
 	case t.slides == nil:
-		defer wait.Until(ctx, time.After(startTime))
+		defer wait.Until(ctx, time.After(startupTime))
 		return t.openLot(ctx)
 	case t.setup.Answer == nil:
 		t.nodes.ledger = t.lesson.Ledger
@@ -204,7 +204,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 
 // measure returns the figures that the nodes have recorded so far.
 func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
-	running := t.nodes.all((*process).runs)
+	running := t.nodes.filter((*process).isRunning)
 	if len(running) == 0 {
 		return nil, lot.Refuse(lot.Unreachable, "cannot get the figures because no nodes are running; restart one")
 	}
@@ -232,7 +232,7 @@ var startLine = regexp.MustCompile(`^\s*(?:[a-z0-9-]+>)?start(\s.*)?$`)
 // pause or end itself, so exec does that for it.
 func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	p := t.nodes.find(name)
-	others := t.nodes.all(func(other *process) bool { return other != p && other.runs() })
+	others := t.nodes.filter(func(other *process) bool { return other != p && other.isRunning() })
 	var err error
 	var done string
 	began := time.Now()
@@ -243,11 +243,11 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 		p = cmp.Or(p, t.nodes.find(target))
 	case p == nil:
 		return lot.Refuse(lot.Usage, "unknown node %.40s; running nodes: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
-	case line.Name() == "restart" && (target == name || !p.runs() || t.nodes.isDead(target)): // also with --no-faults
+	case line.Name() == "restart" && (target == name || !p.isRunning() || t.nodes.isDead(target)): // also with --no-faults
 		err, done = t.nodes.restart(ctx, target), target+" starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
 		return others[0].Exec(ctx, line, opt, out, remarks) // a node cannot pause itself
-	case line.Name() == "quit" && len(line.Args) == 0 && p.runs():
+	case line.Name() == "quit" && len(line.Args) == 0 && p.isRunning():
 		err, done = t.nodes.End(ctx, name, session.Leave), name+" has left"
 	default:
 		return p.Exec(ctx, line, opt, out, remarks)

@@ -162,7 +162,7 @@ func TestPreparedLot(t *testing.T) {
 		t.Run(ledger, func(t *testing.T) {
 			inTab(t, Setup{Ledger: ledger, Spaces: 6, SpreadsGates: true, Vehicles: []lot.Plate{"TAXI", "VAN"}}, func(p *page) {
 				first := p.await("the first start", func(e reported) bool { return e.Kind == "life" })
-				if took := float64(now()) - first.At; took > float64(startTime.Milliseconds()) {
+				if took := float64(now()) - first.At; took > float64(startupTime.Milliseconds()) {
 					t.Errorf("the setup has taken %.0f ms", took)
 				}
 				p.want("harry> read", "2 of 6 taken")
