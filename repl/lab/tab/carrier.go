@@ -56,14 +56,22 @@ type carrier struct {
 type delivery struct{ from, to, dot string }
 
 func newCarrier(n *nodes, emit func(any)) *carrier {
-	c := &carrier{nodes: n, emit: emit, inFlight: make(map[int]*message), arrived: make(map[delivery]watch.Millis)}
-	n.network.Carrier, n.onDrop = c, c.reportStopped
+	c := &carrier{
+		nodes:    n,
+		emit:     emit,
+		inFlight: make(map[int]*message),
+		arrived:  make(map[delivery]watch.Millis),
+	}
+	n.network.Carrier = c
+	n.onDrop = c.reportStopped
 	return c
 }
 
 // CarryPacket implements simnet.Carrier.
 func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
-	c.carry(from, to, packet, &message{contents: readPacket(c.nodes.keys, packet, c.nodes.find(to).node.Replica), deliver: deliver})
+	receiver := c.nodes.find(to)
+	contents := readPacket(c.nodes.keys, packet, receiver.node.Replica)
+	c.carry(from, to, packet, &message{contents: contents, deliver: deliver})
 }
 
 // reportStopped reports a packet that a fault has kept from the network. It gets no ID, because the user cannot act on it.
@@ -79,7 +87,8 @@ func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
 	s := &streamSniffer{keyLog: &c.nodes.keyLog}
 	direction := func(from, to string, fromServer bool) simnet.CarryWrite {
 		return func(data []byte, deliver func()) {
-			c.carry(from, to, data, &message{contents: s.read(data, fromServer), IsTCP: true, deliver: deliver})
+			contents := s.read(data, fromServer)
+			c.carry(from, to, data, &message{contents: contents, IsTCP: true, deliver: deliver})
 		}
 	}
 	return direction(from, to, false), direction(to, from, true)
@@ -95,7 +104,9 @@ func (c *carrier) carry(from, to string, data []byte, m *message) {
 		m.deliver()
 		return
 	}
-	m.Kind, m.From, m.To = "message", c.nodes.find(from).node.Name(), c.nodes.find(to).node.Name()
+	m.Kind = "message"
+	m.From = c.nodes.find(from).node.Name()
+	m.To = c.nodes.find(to).node.Name()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastID++
@@ -124,7 +135,8 @@ func (c *carrier) send(m *message, d time.Duration) {
 }
 
 func (c *carrier) report(m *message, state string) {
-	m.At, m.State = now(), state
+	m.At = now()
+	m.State = state
 	c.emit(m)
 }
 
@@ -132,14 +144,27 @@ func (c *carrier) report(m *message, state string) {
 func (c *carrier) handle(action string, id int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch m := c.inFlight[id]; {
-	case m == nil:
-	case action == "release" && m.State == "held":
-		c.send(m, m.remaining)
-	case action == "hold" && m.timer.Stop():
+	m := c.inFlight[id]
+	if m == nil {
+		return
+	}
+	switch action {
+	case "release":
+		if m.State == "held" {
+			c.send(m, m.remaining)
+		}
+	case "hold":
+		stopped := m.timer.Stop()
+		if !stopped {
+			return
+		}
 		m.remaining = time.Duration(float64(m.Due-now()) * float64(time.Millisecond))
 		c.report(m, "held")
-	case action == "lose" && (m.timer.Stop() || m.State == "held"):
+	case "lose":
+		stopped := m.timer.Stop()
+		if !stopped && m.State != "held" {
+			return
+		}
 		c.report(m, "lost")
 		if !m.IsTCP {
 			delete(c.inFlight, id)
@@ -162,7 +187,8 @@ func (c *carrier) addSent(e *watch.Event) *watch.Event {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if (e.Via != "" || e.Kind == watch.KindCopy) && len(e.Dots) > 0 {
+	isPush := e.Via != "" || e.Kind == watch.KindCopy
+	if isPush && len(e.Dots) > 0 {
 		e.Sent = c.arrived[delivery{e.From, e.Node, e.Dots[0]}]
 	}
 	return e

@@ -42,9 +42,12 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 
 // showResult shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.
 func (t *Tab) showResult(failure error) {
-	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
+	l := t.lesson
+	bug := exercise.Of(l.Number).Bug
 	t.slides.Update(func(s *watch.Slide) {
-		s.Session, s.Headings, s.IsRight = "Exercise for lesson "+l.Title, "", failure == nil
+		s.Session = "Exercise for lesson " + l.Title
+		s.Headings = ""
+		s.IsRight = failure == nil
 		switch {
 		case failure != nil:
 			s.Text = describeFailure(failure, *t.setup.Answer)

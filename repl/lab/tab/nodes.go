@@ -1,7 +1,6 @@
 package tab
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -93,7 +92,8 @@ func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(p.lifetime, cancel)()
+	stop := context.AfterFunc(p.lifetime, cancel)
+	defer stop()
 	if p.isRunning() {
 		err = p.Engine.Exec(ctx, line, opt, out, remarks)
 	}
@@ -118,7 +118,7 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	f.StringVar((*string)(&cfg.Push), "push", string(cfg.Push), "")
 	f.StringVar((*string)(&cfg.Profile), "profile", string(cfg.Profile), "")
 	f.BoolVar(&cfg.NoFaults, "no-faults", false, "")
-	if f.Parse(flags) != nil || f.NArg() > 0 {
+	if err := f.Parse(flags); err != nil || f.NArg() > 0 {
 		return "", fmt.Errorf("invalid flags %q; a node in a browser tab only accepts "+
 			"--ledger KIND, --data DIR, --push LANE, --profile PROFILE, --spaces N, --gates N, --ack N and --no-faults",
 			flags)
@@ -142,8 +142,13 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	}
 	p = &process{flags: flags}
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Ledger, cfg.Keys, cfg.KeyLog = name, n.ledger, n.keys, &n.keyLog
-	cfg.Directory, cfg.History, cfg.Die = directory{&n.board, n, p}, &n.histories, func() { p.kill() }
+	cfg.Name = name
+	cfg.Ledger = n.ledger
+	cfg.Keys = n.keys
+	cfg.KeyLog = &n.keyLog
+	cfg.Directory = directory{MemoryBoard: &n.board, nodes: n, self: p}
+	cfg.History = &n.histories
+	cfg.Die = func() { p.kill() }
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	data, err := parseFlags(&cfg, flags)
 	if err != nil {
@@ -151,19 +156,32 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	}
 	if data != "" {
 		p.disk = [2]string{data, name}
-		n.disks[p.disk] = cmp.Or(n.disks[p.disk], new(disk.Memory))
+		if n.disks[p.disk] == nil {
+			n.disks[p.disk] = new(disk.Memory)
+		}
 		cfg.Data = n.disks[p.disk]
 	}
-	if p.host, err = n.network.Host("10.0.0.1", 7001+i); err != nil {
+	p.host, err = n.network.Host("10.0.0.1", 7001+i)
+	if err != nil {
 		return nil, err
 	}
-	cfg.Network = witness{p.host, n, name}
-	if p.node, err = node.New(cfg); err != nil {
+	cfg.Network = witness{Host: p.host, nodes: n, name: name}
+	p.node, err = node.New(cfg)
+	if err != nil {
 		return nil, err
 	}
-	p.Engine = repl.Engine{Node: p.node, Restart: n.restart, IsInTab: true, Typed: event.On[news.Typed](p.node.Events())}
+	p.Engine = repl.Engine{
+		Node:    p.node,
+		Restart: n.restart,
+		IsInTab: true,
+		Typed:   event.On[news.Typed](p.node.Events()),
+	}
 	p.shell = repl.Shell{Session: p, Name: name}
-	n.latest = slices.Replace(n.latest, i, min(i+1, len(n.latest)), p)
+	if i < len(n.latest) {
+		n.latest[i] = p
+	} else {
+		n.latest = append(n.latest, p)
+	}
 	n.run(p)
 	return p, nil
 }
@@ -172,7 +190,8 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 func (n *nodes) run(p *process) {
 	membership, leave := context.WithCancel(context.Background())
 	p.lifetime, p.exit = context.WithCancel(context.Background())
-	p.leave, p.kill = leave, func() {
+	p.leave = leave
+	p.kill = func() {
 		n.histories.MarkKilled(p.node.Self, p.node.History())
 		n.detachDisk(p)
 		p.exit()
@@ -188,7 +207,8 @@ func (n *nodes) run(p *process) {
 	tracer.AtOnce = true
 	n.running.Go(func() {
 		n.hub.Follow(context.Background(), watch.Source{
-			Host: p.node.Self, Dead: func() bool { return !p.isRunning() },
+			Host: p.node.Self,
+			Dead: func() bool { return !p.isRunning() },
 			Events: func(_ context.Context, receive func([]*watch.Event, time.Time) error) error {
 				return tracer.Follow(p.lifetime, func(events []*watch.Event, now time.Time) error {
 					if err := p.lifetime.Err(); err != nil {
@@ -225,9 +245,13 @@ func (n *nodes) add(ctx context.Context, name string) error {
 	if !lot.ValidName(name) {
 		return lot.Refuse(lot.Usage, `"start" takes one node name (lowercase letters, digits or hyphens), as in "start mary"`)
 	}
+	template := n.find(name)
+	if template == nil {
+		template = n.first(func(*process) bool { return true })
+	}
 	var flags []string
-	if model := cmp.Or(n.find(name), n.first(func(*process) bool { return true })); model != nil {
-		flags = model.flags
+	if template != nil {
+		flags = template.flags
 	}
 	return n.start(ctx, []string{name}, flags, maxNodes)
 }
@@ -303,7 +327,12 @@ func (n *nodes) filter(match func(*process) bool) []*process {
 }
 
 // first returns the first of the latest processes that fulfils a condition, or nil.
-func (n *nodes) first(match func(*process) bool) *process { return append(n.filter(match), nil)[0] }
+func (n *nodes) first(match func(*process) bool) *process {
+	if matches := n.filter(match); len(matches) > 0 {
+		return matches[0]
+	}
+	return nil
+}
 
 // find returns the latest process of the node with this name or this address, or nil.
 func (n *nodes) find(nameOrAddr string) *process {
@@ -357,7 +386,8 @@ func (d directory) Publish(string, uint64) error {
 }
 
 func (d directory) Neighbours() (all []node.Neighbour, err error) {
-	for _, p := range d.nodes.filter(func(p *process) bool { return p != d.self && p.isPublished && p.isRunning() }) {
+	isNeighbour := func(p *process) bool { return p != d.self && p.isPublished && p.isRunning() }
+	for _, p := range d.nodes.filter(isNeighbour) {
 		all = append(all, node.Neighbour{Name: p.node.Name(), Addr: p.host.Addr(), Incarnation: p.node.Self.Incarnation})
 	}
 	return all, nil

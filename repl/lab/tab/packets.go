@@ -50,7 +50,8 @@ type part struct {
 // merge returns the more important one of two descriptions, with the parts of both.
 func (c contents) merge(other contents) contents {
 	parts := append(c.Parts, other.Parts...)
-	if c.What == "" || c.IsRoutine && other.What != "" && !other.IsRoutine {
+	otherIsNotable := other.What != "" && !other.IsRoutine
+	if c.What == "" || (c.IsRoutine && otherIsNotable) {
 		c = other
 	}
 	c.Parts = parts
@@ -62,22 +63,32 @@ var swimTypes = map[byte]string{0: "ping", 1: "ping-req", 2: "ack", 3: "suspect"
 
 // swimMessages describes the messages of the library memberlist by their first byte.
 var swimMessages = map[byte]contents{
-	0: {What: "a probe", IsRoutine: true}, 1: {What: "a request for an indirect probe"},
-	2: {What: "the answer to a probe", IsRoutine: true},
-	3: {What: "a suspicion"}, 4: {What: "news that a node is alive"}, 5: {What: "news that a node has failed or left"},
+	0:  {What: "a probe", IsRoutine: true},
+	1:  {What: "a request for an indirect probe"},
+	2:  {What: "the answer to a probe", IsRoutine: true},
+	3:  {What: "a suspicion"},
+	4:  {What: "news that a node is alive"},
+	5:  {What: "news that a node has failed or left"},
 	11: {What: "news that an indirect probe has failed"},
 }
 
 // These first bytes begin messages that contain other messages.
-const compoundMessage, serfMessage, crcMessage = 7, 8, 12
+const (
+	compoundMessage = 7
+	serfMessage     = 8
+	crcMessage      = 12
+)
 
 // readPacket describes a packet of Serf for a node with this replica. The packet has two bytes, the name of the cluster,
 // one byte, a nonce, and the encrypted message.
 func readPacket(keys *cookie.Keys, packet []byte, receiver *replica.Store) contents {
 	block, _ := aes.NewCipher(keys.Gossip()) // fails only for a key of the wrong length
 	gcm, _ := cipher.NewGCM(block)
-	cluster, sealed := packet[2:2+packet[1]], packet[3+packet[1]:]
-	plain, _ := gcm.Open(nil, sealed[:gcm.NonceSize()], sealed[gcm.NonceSize():], cluster)
+	labelEnd := 2 + packet[1]
+	label := packet[2:labelEnd]
+	sealed := packet[labelEnd+1:]
+	nonce, ciphertext := sealed[:gcm.NonceSize()], sealed[gcm.NonceSize():]
+	plain, _ := gcm.Open(nil, nonce, ciphertext, label)
 	return readGossip(plain, receiver).merge(contents{What: "news about the members", IsRoutine: true})
 }
 
@@ -88,16 +99,20 @@ func readGossip(m []byte, receiver *replica.Store) (c contents) {
 		return readGossip(m[5:], receiver)
 	case m[0] == compoundMessage: // the number of messages, their lengths, and the messages
 		count := int(m[1])
-		for i, rest := 0, m[2+2*count:]; i < count; i++ {
+		rest := m[2+2*count:]
+		for i := range count {
 			length := binary.BigEndian.Uint16(m[2+2*i:])
-			c, rest = c.merge(readGossip(rest[:length], receiver)), rest[length:]
+			c = c.merge(readGossip(rest[:length], receiver))
+			rest = rest[length:]
 		}
 	case m[0] == serfMessage:
 		var event struct{ Payload []byte }
 		_ = codec.NewDecoder(bytes.NewReader(m[2:]), new(codec.MsgpackHandle)).Decode(&event) // other events have no changes
 		changes, _ := crdt.Decode(event.Payload)
-		if c = describeChanges(changes); c.What != "" {
-			receiver.View(func(d *crdt.Document) { c.IsRoutine = c.IsRoutine || d.Has(changes[len(changes)-1].Dot) })
+		c = describeChanges(changes)
+		if c.What != "" {
+			last := changes[len(changes)-1]
+			receiver.View(func(d *crdt.Document) { c.IsRoutine = c.IsRoutine || d.Has(last.Dot) })
 		}
 	default:
 		c = swimMessages[m[0]]

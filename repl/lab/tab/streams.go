@@ -26,9 +26,12 @@ type keyLog struct{ secrets sync.Map }
 
 // Write stores a line of tls.Config.KeyLogWriter.
 func (k *keyLog) Write(line []byte) (int, error) {
-	if f := strings.Fields(string(line)); strings.HasSuffix(f[0], "_TRAFFIC_SECRET_0") {
-		secret, _ := hex.DecodeString(f[2])
-		k.secrets.Store(f[0][:len("CLIENT")]+f[1], secret)
+	fields := strings.Fields(string(line))
+	if strings.HasSuffix(fields[0], "_TRAFFIC_SECRET_0") {
+		side := fields[0][:len("CLIENT")]
+		clientRandom := fields[1]
+		secret, _ := hex.DecodeString(fields[2])
+		k.secrets.Store(side+clientRandom, secret)
 	}
 	return len(line), nil
 }
@@ -45,16 +48,24 @@ type streamSniffer struct {
 	calls        map[uint32]string // the names of the open calls, by the ID of their HTTP/2 stream
 }
 
-const tlsHandshake, tlsHeader = 0x16, 5
+const (
+	tlsHandshake = 0x16 // record type
+	tlsHeader    = 5    // size of a record header
+
+	randomStart, randomEnd = 11, 43 // position of the client random in a ClientHello record
+
+	http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+)
 
 func (s *streamSniffer) read(data []byte, fromServer bool) contents {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.clientRandom == "" {
-		if fromServer || len(data) < 43 || data[0] != tlsHandshake {
+		isClientHello := !fromServer && len(data) >= randomEnd && data[0] == tlsHandshake
+		if !isClientHello {
 			return contents{What: "its list of members, or a probe", IsRoutine: true}
 		}
-		s.clientRandom = hex.EncodeToString(data[11:43])
+		s.clientRandom = hex.EncodeToString(data[randomStart:randomEnd])
 	}
 	side, label := &s.client, "CLIENT"
 	if fromServer {
@@ -64,8 +75,10 @@ func (s *streamSniffer) read(data []byte, fromServer bool) contents {
 		side.setSecret(secret.([]byte))
 	}
 	side.decrypt(data)
-	if rest, isHTTP := bytes.CutPrefix(side.plain, []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")); isHTTP {
-		side.plain, s.headers, s.calls = rest, hpack.NewDecoder(4096, nil), make(map[uint32]string)
+	if rest, isHTTP := bytes.CutPrefix(side.plain, []byte(http2Preface)); isHTTP {
+		side.plain = rest
+		s.headers = hpack.NewDecoder(4096, nil)
+		s.calls = make(map[uint32]string)
 	}
 	switch {
 	case s.headers != nil:
@@ -87,23 +100,31 @@ type decrypter struct {
 
 func (d *decrypter) setSecret(secret []byte) {
 	expand := func(label string, size byte) []byte {
-		key, _ := hkdf.Expand(sha256.New, secret, string([]byte{0, size, byte(6 + len(label))})+"tls13 "+label+"\x00", int(size))
+		label = "tls13 " + label
+		info := string([]byte{0, size, byte(len(label))}) + label + "\x00"
+		key, _ := hkdf.Expand(sha256.New, secret, info, int(size))
 		return key
 	}
 	chacha, _ := chacha20poly1305.New(expand("key", 32)) // these calls fail only for keys of the wrong length
 	block, _ := aes.NewCipher(expand("key", 16))
 	gcm, _ := cipher.NewGCM(block)
-	d.ciphers, d.iv = []cipher.AEAD{chacha, gcm}, expand("iv", 12)
+	d.ciphers = []cipher.AEAD{chacha, gcm}
+	d.iv = expand("iv", 12)
 }
 
 // decrypt adds the data of all complete records to d.plain. It skips the handshake, which TLS encrypts with other keys.
 func (d *decrypter) decrypt(data []byte) {
 	d.sealed = append(d.sealed, data...)
-	for record := cutFrame(&d.sealed, 3, 2, tlsHeader); record != nil; record = cutFrame(&d.sealed, 3, 2, tlsHeader) {
+	for {
+		record := cutFrame(&d.sealed, 3, 2, tlsHeader)
+		if record == nil {
+			return
+		}
 		for _, c := range d.ciphers {
 			nonce := binary.BigEndian.AppendUint64(d.iv[:4:4], binary.BigEndian.Uint64(d.iv[4:])^d.seq)
 			if plain, err := c.Open(nil, nonce, record[tlsHeader:], record[:tlsHeader]); err == nil {
-				d.plain, d.seq = append(d.plain, plain[:len(plain)-1]...), d.seq+1 // the last byte is the type of the record
+				d.plain = append(d.plain, plain[:len(plain)-1]...) // strip the content type
+				d.seq++
 				break
 			}
 		}
@@ -127,21 +148,27 @@ func cutFrame(buffer *[]byte, offset, size, header int) (frame []byte) {
 }
 
 // rpcMessages describes the request and the answer of the calls that the page shows.
-var rpcMessages = map[string][2]contents{
-	"Hello":  {{What: "a request to join"}, {What: "the answer to its request to join"}},
-	"Digest": {{What: "a request for its digest", IsRoutine: true}, {What: "a digest", IsRoutine: true}},
-	"Pull":   {{What: "a request for missing changes"}, {What: "the missing changes, if any"}},
-	"Pass":   {{What: "a vehicle for a gate"}, {What: "the gate's answer"}},
-	"Take":   {{What: "a request to run a gate"}, {What: "its claim to the gate"}},
-	"Order":  {{What: "an order for a gate"}, {What: "the answer to the order"}},
+var rpcMessages = map[string]struct{ request, response contents }{
+	"Hello":  {contents{What: "a request to join"}, contents{What: "the answer to its request to join"}},
+	"Digest": {contents{What: "a request for its digest", IsRoutine: true}, contents{What: "a digest", IsRoutine: true}},
+	"Pull":   {contents{What: "a request for missing changes"}, contents{What: "the missing changes, if any"}},
+	"Pass":   {contents{What: "a vehicle for a gate"}, contents{What: "the gate's answer"}},
+	"Take":   {contents{What: "a request to run a gate"}, contents{What: "its claim to the gate"}},
+	"Order":  {contents{What: "an order for a gate"}, contents{What: "the answer to the order"}},
 }
 
 // readRPCs describes the frames of HTTP/2 (RFC 9113, section 4.1) that a side has written. It reports a request when the
 // client sends the headers of a call, and an answer when the server sends the first data for this call.
 func (s *streamSniffer) readRPCs(side *decrypter, fromServer bool) (c contents) {
-	const header, dataFrame, headersFrame = 9, 0, 1
-	for frame := cutFrame(&side.plain, 0, 3, header); frame != nil; frame = cutFrame(&side.plain, 0, 3, header) {
-		kind, id := frame[3], binary.BigEndian.Uint32(frame[5:])
+	const header = 9
+	const dataFrame, headersFrame = 0, 1
+	for {
+		frame := cutFrame(&side.plain, 0, 3, header)
+		if frame == nil {
+			return c
+		}
+		kind := frame[3]
+		id := binary.BigEndian.Uint32(frame[5:])
 		switch {
 		case kind == headersFrame && !fromServer:
 			fields, _ := s.headers.DecodeFull(frame[header:])
@@ -150,28 +177,42 @@ func (s *streamSniffer) readRPCs(side *decrypter, fromServer bool) (c contents) 
 					s.calls[id] = path.Base(f.Value)
 				}
 			}
-			c = c.merge(rpcMessages[s.calls[id]][0]).merge(contents{Parts: []part{{Type: s.calls[id]}}})
+			method := s.calls[id]
+			c = c.merge(rpcMessages[method].request)
+			c.Parts = append(c.Parts, part{Type: method})
 		case kind == dataFrame && fromServer && len(frame) > header:
-			c = c.merge(rpcMessages[s.calls[id]][1]).merge(contents{Parts: []part{{Type: s.calls[id], IsAnswer: true}}})
+			method := s.calls[id]
+			c = c.merge(rpcMessages[method].response)
+			c.Parts = append(c.Parts, part{Type: method, IsAnswer: true})
 			delete(s.calls, id) // the rest of the answer waits behind this part
 		}
 	}
-	return c
 }
 
 // raftMessages describes the messages of go.etcd.io/raft by their names.
 var raftMessages = map[string]contents{
-	"MsgPreVote": {What: "a request for a pre-vote"}, "MsgPreVoteResp": {What: "a pre-vote"},
-	"MsgVote": {What: "a request for its vote"}, "MsgVoteResp": {What: "a vote"},
-	"MsgProp": {What: "a proposed log entry"}, "MsgApp": {What: "entries of the log"}, "MsgAppResp": {What: "a confirmation of its log"},
-	"MsgReadIndex": {What: "a request for the commit index"}, "MsgReadIndexResp": {What: "the index of the last committed entry"},
-	"MsgHeartbeat": {What: "a heartbeat", IsRoutine: true}, "MsgHeartbeatResp": {What: "the answer to a heartbeat", IsRoutine: true},
-	"MsgSnap": {What: "a snapshot"}, "MsgTimeoutNow": {What: "a request to take over as leader"},
+	"MsgPreVote":       {What: "a request for a pre-vote"},
+	"MsgPreVoteResp":   {What: "a pre-vote"},
+	"MsgVote":          {What: "a request for its vote"},
+	"MsgVoteResp":      {What: "a vote"},
+	"MsgProp":          {What: "a proposed log entry"},
+	"MsgApp":           {What: "entries of the log"},
+	"MsgAppResp":       {What: "a confirmation of its log"},
+	"MsgReadIndex":     {What: "a request for the commit index"},
+	"MsgReadIndexResp": {What: "the index of the last committed entry"},
+	"MsgHeartbeat":     {What: "a heartbeat", IsRoutine: true},
+	"MsgHeartbeatResp": {What: "the answer to a heartbeat", IsRoutine: true},
+	"MsgSnap":          {What: "a snapshot"},
+	"MsgTimeoutNow":    {What: "a request to take over as leader"},
 }
 
 // readLane describes the messages that a node has written to a peer.Lane.
 func readLane(side *decrypter) (c contents) {
-	for frame := cutFrame(&side.plain, 0, 4, 4); frame != nil; frame = cutFrame(&side.plain, 0, 4, 4) {
+	for {
+		frame := cutFrame(&side.plain, 0, 4, 4)
+		if frame == nil {
+			return c
+		}
 		var m wire.PushRequest
 		_ = proto.Unmarshal(frame[4:], &m)
 		changes, _ := crdt.Decode(m.GetDelta())
@@ -182,7 +223,6 @@ func readLane(side *decrypter) (c contents) {
 			c = c.merge(describeRaft(f.Summary()))
 		}
 	}
-	return c
 }
 
 func describeRaft(m raft.Summary) contents {

@@ -97,7 +97,8 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 		t.lesson = all[s.Lesson-1]
 	}
 	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.carrier.addSent(e)) })
-	if t.nodes, err = newNodes(cmp.Or(s.Ledger, node.Ledger), hub); err != nil {
+	t.nodes, err = newNodes(cmp.Or(s.Ledger, node.Ledger), hub)
+	if err != nil {
 		return nil, err
 	}
 	t.carrier = newCarrier(t.nodes, t.emit)
@@ -114,7 +115,8 @@ func (t *Tab) start(ctx context.Context) error {
 	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse a command before the pause ends
 	switch {
 	case t.slides == nil:
-		defer wait.Until(ctx, time.After(startupTime))
+		padding := time.After(startupTime)
+		defer wait.Until(ctx, padding)
 		return t.openLot(ctx)
 	case t.setup.Answer == nil:
 		t.nodes.ledger = t.lesson.Ledger
@@ -161,7 +163,8 @@ func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 	defer t.running.Wait()
 	t.running.Go(func() {
 		defer close(t.ready)
-		t.emit(newReply(0, t.start(ctx)))
+		err := t.start(ctx)
+		t.emit(newReply(0, err))
 	})
 	for {
 		select {
@@ -185,11 +188,13 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	<-t.ready
 	switch in.Kind {
 	case "command":
-		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: repl.ExecFromPage(ctx, in.Node, in.Line, t.execOn)})
+		result := repl.ExecFromPage(ctx, in.Node, in.Line, t.execOn)
+		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: result})
 	case "measure":
 		figures, err := t.measure(ctx)
 		r := newReply(in.Number, err)
-		r.Figures, r.Values = figures.Rows(), figures
+		r.Figures = figures.Rows()
+		r.Values = figures
 		t.emit(r)
 	case "next":
 		if t.slides != nil {
@@ -220,9 +225,11 @@ func (t *Tab) execOn(ctx context.Context, name, typed string) (answer string, co
 	if repl.Parse(typed).Name() == "ui" {
 		return "you are already on the live page; its menu has a link to this run", lot.Refused
 	}
-	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	exec := func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 		return t.exec(ctx, name, line, opt, out, remarks)
-	}, func(string) {})(ctx, typed) // the function is empty, because a process ends itself after kill-node
+	}
+	die := func(string) {} // process.Exec handles kill-node
+	return repl.ExecForPage(exec, die)(ctx, typed)
 }
 
 // startLine matches the command start, which only a tab has. The group is its argument.
@@ -236,19 +243,25 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 	var err error
 	var done string
 	began := time.Now()
-	switch target, start := strings.Join(line.Args, " "), startLine.FindStringSubmatch(line.Text); {
+	target := strings.Join(line.Args, " ")
+	start := startLine.FindStringSubmatch(line.Text)
+	switch {
 	case start != nil:
 		target = spelling.Unquote(strings.TrimSpace(start[1]))
-		err, done = t.nodes.add(ctx, target), target+" has started"
+		err = t.nodes.add(ctx, target)
+		done = target + " has started"
 		p = cmp.Or(p, t.nodes.find(target))
 	case p == nil:
-		return lot.Refuse(lot.Usage, "unknown node %.40s; running nodes: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
+		running := cmp.Or(strings.Join(t.nodes.Running(), " "), "none")
+		return lot.Refuse(lot.Usage, "unknown node %.40s; running nodes: %s", name, running)
 	case line.Name() == "restart" && (target == name || !p.isRunning() || t.nodes.isDead(target)): // also with --no-faults
-		err, done = t.nodes.restart(ctx, target), target+" starts again"
+		err = t.nodes.restart(ctx, target)
+		done = target + " starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
 		return others[0].Exec(ctx, line, opt, out, remarks) // a node cannot pause itself
 	case line.Name() == "quit" && len(line.Args) == 0 && p.isRunning():
-		err, done = t.nodes.End(ctx, name, session.Leave), name+" has left"
+		err = t.nodes.End(ctx, name, session.Leave)
+		done = name + " has left"
 	default:
 		return p.Exec(ctx, line, opt, out, remarks)
 	}
