@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -34,7 +33,9 @@ const versionFile = "version.js"
 func build(ctx context.Context, dir string) error {
 	existing, _ := os.ReadDir(dir) // if dir is unusable, writing reports the reason
 	existing = slices.DeleteFunc(existing, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ".") })
-	if version, _ := os.ReadFile(filepath.Join(dir, versionFile)); len(existing) > 0 && !bytes.Contains(version, []byte("PROGRAM_SIZES")) {
+	version, _ := os.ReadFile(filepath.Join(dir, versionFile))
+	holdsSite := bytes.Contains(version, []byte("PROGRAM_SIZES"))
+	if len(existing) > 0 && !holdsSite {
 		return fmt.Errorf("%s is not empty and doesn't hold a parking site; choose a new or empty directory", dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -47,7 +48,13 @@ func build(ctx context.Context, dir string) error {
 	}
 	s := site{"wasm_exec.js": goSupport}
 	static, _ := fs.Sub(source, "static") // fails only for an invalid name
-	if err := cmp.Or(s.addFiles(static, "."), s.addFiles(page.Files(), "page"), s.addPages()); err != nil {
+	if err := s.addFiles(static, "."); err != nil {
+		return err
+	}
+	if err := s.addFiles(page.Files(), "page"); err != nil {
+		return err
+	}
+	if err := s.addPages(); err != nil {
 		return err
 	}
 	s.addProgram(program)
@@ -61,7 +68,10 @@ func build(ctx context.Context, dir string) error {
 	for name, content := range s {
 		file := filepath.Join(dir, name)
 		_ = os.Remove(file) // scripts/licences may have left a read-only file
-		if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)); err != nil {
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(file, content, 0o644); err != nil {
 			return err
 		}
 	}
@@ -91,7 +101,8 @@ func compile(ctx context.Context) (program, goSupport []byte, err error) {
 		args = append(args, "-gcflags="+pattern+"=")
 	}
 	c := exec.CommandContext(ctx, "go", append(args, "parking/cmd/tab")...)
-	c.Env, c.Stderr = append(os.Environ(), "GOOS=js", "GOARCH=wasm"), os.Stderr
+	c.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")
+	c.Stderr = os.Stderr
 	if err := c.Run(); err != nil {
 		return nil, nil, fmt.Errorf("cannot compile the nodes: %w; run this command in a clone of parking, with Go installed", err)
 	}
@@ -99,20 +110,24 @@ func compile(ctx context.Context) (program, goSupport []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if goSupport, err = os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js")); err != nil {
+	goSupport, err = os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"))
+	if err != nil {
 		return nil, nil, err
 	}
-	if program, err = os.ReadFile(filepath.Join(dir, "tab")); err == nil {
-		program, err = mergeDataSegments(program)
+	program, err = os.ReadFile(filepath.Join(dir, "tab"))
+	if err != nil {
+		return nil, nil, err
 	}
+	program, err = mergeDataSegments(program)
 	return program, goSupport, err
 }
 
 func (s site) addFiles(files fs.FS, dir string) error {
 	return fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
-			s[path.Join(dir, name)], err = fs.ReadFile(files, name)
+		if err != nil || entry.IsDir() {
+			return err
 		}
+		s[path.Join(dir, name)], err = fs.ReadFile(files, name)
 		return err
 	})
 }
@@ -127,7 +142,8 @@ func (s site) addLicences(ctx context.Context) error {
 	defer os.RemoveAll(dir)
 	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "parking").Output()
 	if err == nil {
-		c := exec.CommandContext(ctx, "bash", filepath.Join(strings.TrimSpace(string(root)), "scripts", "licences"), dir, "tab")
+		script := filepath.Join(strings.TrimSpace(string(root)), "scripts", "licences")
+		c := exec.CommandContext(ctx, "bash", script, dir, "tab")
 		c.Stderr = os.Stderr
 		err = c.Run()
 	}
@@ -140,7 +156,8 @@ func (s site) addLicences(ctx context.Context) error {
 // addProgram adds the packed program, and completes the scripts that need its name or a list of all other files.
 func (s site) addProgram(program []byte) {
 	// The version depends on everything that decides how a run goes.
-	version := fmt.Sprintf("%.6x", sha256.Sum256(slices.Concat(program, s["clock.js"], s["run.js"], s["wasm_exec.js"])))
+	sum := sha256.Sum256(slices.Concat(program, s["clock.js"], s["run.js"], s["wasm_exec.js"]))
+	version := fmt.Sprintf("%.6x", sum)
 	name := "parking-" + version + ".wasm.gz"
 	var packed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; a buffer never fails
@@ -148,7 +165,8 @@ func (s site) addProgram(program []byte) {
 	_ = w.Close()
 	constants := fmt.Sprintf("const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d]", version, name, packed.Len(), len(program))
 	s[versionFile] = fmt.Appendf(nil, "export %s;\n", constants)
-	names, all := slices.Sorted(maps.Keys(s)), sha256.New()
+	names := slices.Sorted(maps.Keys(s))
+	all := sha256.New()
 	for _, name := range names {
 		all.Write(s[name])
 	}

@@ -65,16 +65,20 @@ const defaultAddress = "127.0.0.1:4400"
 
 func main() {
 	args := os.Args[1:]
-	if len(args) > 1 || len(args) == 1 && (args[0] == "" || strings.HasPrefix(args[0], "-")) {
+	hasDir := len(args) == 1 && args[0] != "" && !strings.HasPrefix(args[0], "-")
+	if len(args) > 0 && !hasDir {
 		fmt.Fprintln(os.Stderr, "usage: go run ./cmd/site [DIR] (writes the site to DIR, or opens it in a browser if you omit DIR)")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	var err error
-	if len(args) == 0 {
+	if hasDir {
+		err = build(ctx, args[0])
+		if err == nil {
+			fmt.Printf("the site is in %s; you can host it on any web server\n", args[0])
+		}
+	} else {
 		err = buildAndServe(ctx)
-	} else if err = build(ctx, args[0]); err == nil {
-		fmt.Printf("the site is in %s; you can host it on any web server\n", args[0])
 	}
 	stop()
 	if err != nil {
@@ -98,12 +102,14 @@ func buildAndServe(ctx context.Context) error {
 		return err
 	}
 	server := &http.Server{Handler: http.FileServer(http.Dir(dir)), ReadHeaderTimeout: 10 * time.Second}
-	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
+	defer stop()
 	address := "http://" + l.Addr().String() + "/"
 	fmt.Printf("the site is at %s until you press Ctrl-C\n", address)
 	host.OpenBrowser(settings.Env(os.Environ()), address)
-	if err := server.Serve(l); ctx.Err() == nil {
-		return err
+	err = server.Serve(l)
+	if ctx.Err() != nil {
+		return nil
 	}
-	return nil
+	return err
 }

@@ -23,28 +23,33 @@ func (s site) addPages() error {
 	live = strings.Replace(live, "</title>", "{{with .Title}}: {{.}}{{end}}</title>", 1)
 	delete(s, "page/index.html")
 	functions := template.FuncMap{"bugOf": func(lesson int) string { return exercise.Of(lesson).Bug }}
-	t, err := template.Must(template.New("page").Funcs(functions).Parse(live)).ParseFS(source, "tab.html")
+	t := template.Must(template.New("page").Funcs(functions).Parse(live))
+	if _, err := t.ParseFS(source, "tab.html"); err != nil {
+		return err
+	}
 	lessons := session.Lessons()
-	for _, l := range append(lessons, session.Lesson{Script: new(session.Script)}) {
+	freePlay := session.Lesson{Script: new(session.Script)}
+	for _, l := range append(lessons, freePlay) {
 		name := fmt.Sprintf("lesson-%d.html", l.Number)
 		if l.Number == 0 {
 			name = "play.html"
 		}
 		var out bytes.Buffer
-		if err == nil {
-			err = t.Execute(&out, map[string]any{
-				"Lessons":   lessons,
-				"Number":    l.Number,
-				"Next":      l.Number + 1,
-				"IsLast":    l.Number == len(lessons),
-				"Title":     l.Title,
-				"Task":      template.HTML(slides.ToHTML(l.Task)),
-				"Reading":   template.HTML(slides.ToHTML(l.Reading)),
-				"Beginning": l.Beginning(),
-				"Answer":    l.Answer,
-			})
+		err := t.Execute(&out, map[string]any{
+			"Lessons":   lessons,
+			"Number":    l.Number,
+			"Next":      l.Number + 1,
+			"IsLast":    l.Number == len(lessons),
+			"Title":     l.Title,
+			"Task":      template.HTML(slides.ToHTML(l.Task)),
+			"Reading":   template.HTML(slides.ToHTML(l.Reading)),
+			"Beginning": l.Beginning(),
+			"Answer":    l.Answer,
+		})
+		if err != nil {
+			return err
 		}
 		s[name] = out.Bytes()
 	}
-	return err
+	return nil
 }

@@ -29,8 +29,10 @@ func mergeDataSegments(program []byte) ([]byte, error) {
 			continue
 		}
 		memory, err := initialMemory(content)
-		section := appendVector([]byte{1, 0, opI32Const, 0, opEnd}, memory) // one segment, for memory 0 at address 0
-		return slices.Concat(program[:len(program)-len(rest)], appendVector([]byte{dataSection}, section), after), err
+		before := program[:len(program)-len(rest)]
+		segments := appendVector([]byte{1, 0, opI32Const, 0, opEnd}, memory) // one segment, for memory 0 at address 0
+		section := appendVector([]byte{dataSection}, segments)
+		return slices.Concat(before, section, after), err
 	}
 	return nil, errWasm
 }
@@ -43,11 +45,14 @@ func initialMemory(section []byte) (memory []byte, err error) {
 			return nil, errWasm
 		}
 		address, n := binary.Uvarint(rest[2:]) // signed, but never negative
-		data, after, ok := cutVector(rest[min(2+n+1, len(rest)):])
+		headerSize := min(2+n+1, len(rest))    // memory index, opI32Const, address, opEnd
+		data, after, ok := cutVector(rest[headerSize:])
 		if !ok {
 			return nil, errWasm
 		}
-		memory = append(memory, make([]byte, max(0, int(address)+len(data)-len(memory)))...)
+		if end := int(address) + len(data); end > len(memory) {
+			memory = append(memory, make([]byte, end-len(memory))...)
+		}
 		copy(memory[address:], data)
 		rest = after
 	}
