@@ -21,11 +21,11 @@ func main() {
 	time.Local = time.UTC // the same link must give the same answers in each time zone
 	page := js.Global().Get("parkingPage")
 	var setup tab.Setup
-	var t *tab.Tab
-	err := json.Unmarshal([]byte(page.Get("setup").String()), &setup)
-	if err == nil {
-		t, err = tab.New(setup, func(event []byte) { page.Call("receive", string(event)) })
+	if err := json.Unmarshal([]byte(page.Get("setup").String()), &setup); err != nil {
+		page.Call("fail", repl.Plain(err))
+		return
 	}
+	t, err := tab.New(setup, func(event []byte) { page.Call("receive", string(event)) })
 	if err != nil {
 		page.Call("fail", repl.Plain(err))
 		return
@@ -33,9 +33,10 @@ func main() {
 	inputs := make(chan tab.Input)
 	page.Set("send", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		var in tab.Input
-		if json.Unmarshal([]byte(args[0].String()), &in) == nil { // a damaged link can have any input
-			inputs <- in
+		if err := json.Unmarshal([]byte(args[0].String()), &in); err != nil {
+			return nil // inputs can come from a corrupt link
 		}
+		inputs <- in
 		return nil
 	}))
 	t.Run(context.Background(), inputs)
