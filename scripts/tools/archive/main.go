@@ -46,7 +46,9 @@ func write(dir string) error {
 	}
 	for name, text := range files {
 		to := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), os.WriteFile(to, []byte(text), 0o644)); err != nil {
+		mkdirErr := os.MkdirAll(filepath.Dir(to), 0o755)
+		writeErr := os.WriteFile(to, []byte(text), 0o644)
+		if err := errors.Join(mkdirErr, writeErr); err != nil {
 			return err
 		}
 	}
@@ -75,10 +77,11 @@ func collect(source fs.FS) (map[string]string, error) {
 			}
 		}
 	}
-	var err error
-	if files["README.md"], err = firstPage(files["README.md"]); err != nil {
+	readme, err := firstPage(files["README.md"])
+	if err != nil {
 		return nil, err
 	}
+	files["README.md"] = readme
 	for name := range files {
 		if path.Ext(name) == ".md" {
 			files[name] = withoutDeadLinks(name, files)
@@ -90,7 +93,8 @@ func collect(source fs.FS) (map[string]string, error) {
 // firstPage replaces the beginning of the README by the intro, and leaves out its section about the code.
 func firstPage(readme string) (string, error) {
 	before, rest, hasCode := strings.Cut(readme, "\n## Read it\n")
-	start, next := strings.Index(before, "## Three terminals\n"), strings.Index(rest, "\n## ")
+	start := strings.Index(before, "## Three terminals\n")
+	next := strings.Index(rest, "\n## ")
 	if !hasCode || start < 0 || next < 0 {
 		return "", errors.New(`README.md needs the sections "Three terminals" and "Read it"; adapt firstPage to its headings`)
 	}
