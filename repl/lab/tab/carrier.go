@@ -9,37 +9,36 @@ import (
 )
 
 const (
-	// latency is the time that a message takes. At a thousandth of the real speed, people have the time to click it.
+	// latency is the one-way delay. At 1/1000 speed, it leaves enough time to click a message.
 	latency = 3 * time.Millisecond
-	// retransmitTimeout is the time after which TCP sends lost data again.
+	// retransmitTimeout is how long the simulated TCP waits before resending lost data.
 	retransmitTimeout = 200 * time.Millisecond
-	// maxArrived limits the size of carrier.arrived. The carrier needs an entry only until the receiver has reported it.
+	// maxArrived bounds carrier.arrived, whose entries are needed only until the receiver reports the change.
 	maxArrived = 10_000
 )
 
-// A message is a packet, or the data of one write to a stream. The page gets it as an event whenever its State changes.
+// A message is a packet or a single write to a stream. It is emitted as an event on every change of State.
 type message struct {
 	Kind  string       `json:"kind"`
 	At    watch.Millis `json:"at"`
 	ID    int          `json:"id"`
-	State string       `json:"state"`          // sent, held, lost, arrived, or stopped by a fault before it has left
+	State string       `json:"state"`          // sent, held, lost, arrived, or stopped (dropped by a fault at the sender)
 	Sent  watch.Millis `json:"sent,omitempty"` // before any injected delay
-	Due   watch.Millis `json:"due"`            // when the message will arrive, if the state is "sent"
+	Due   watch.Millis `json:"due"`            // expected arrival, in state "sent"
 	From  string       `json:"from"`
 	To    string       `json:"to"`
 	IsTCP bool         `json:"tcp,omitempty"`
 	contents
 
-	remaining time.Duration // the time that a held message still needs
+	remaining time.Duration // travel time left, in state "held"
 	timer     *time.Timer
 	deliver   func()
 }
 
-// A carrier carries the messages between the nodes, and lets the user lose them or hold them back. It implements
-// simnet.Carrier.
+// A carrier delivers messages between nodes and lets the user drop or hold them. It implements [simnet.Carrier].
 //
-// It delivers at once what people learn nothing from: handshakes, the acknowledgements of HTTP/2, and the calls that
-// inject faults or collect a verdict. So these commands need no time, even in slow motion.
+// Traffic that teaches nothing is delivered instantly and invisibly: handshakes, HTTP/2 acknowledgements, and the RPCs
+// that inject faults or collect a verdict. That keeps control commands responsive in slow motion.
 //
 // Injected delays elapse before a message reaches the carrier, so the page animates only the final latency.
 type carrier struct {
@@ -49,10 +48,10 @@ type carrier struct {
 	mu       sync.Mutex
 	lastID   int
 	inFlight map[int]*message
-	arrived  map[delivery]watch.Millis // when the latest message that has arrived with a change was sent
+	arrived  map[delivery]watch.Millis // send time of the latest copy to arrive
 }
 
-// A delivery is the way of a change from one node to another.
+// A delivery identifies one hop of a change.
 type delivery struct{ from, to, dot string }
 
 func newCarrier(n *nodes, emit func(any)) *carrier {
@@ -67,14 +66,14 @@ func newCarrier(n *nodes, emit func(any)) *carrier {
 	return c
 }
 
-// CarryPacket implements simnet.Carrier.
+// CarryPacket implements [simnet.Carrier].
 func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
 	receiver := c.nodes.find(to)
 	contents := readPacket(c.nodes.keys, packet, receiver.node.Replica)
 	c.carry(from, to, packet, &message{contents: contents, deliver: deliver})
 }
 
-// reportStopped reports a packet that a fault has kept from the network. It gets no ID, because the user cannot act on it.
+// reportStopped reports a packet that a fault dropped at the sender. The user can't act on it, so it gets no ID.
 func (c *carrier) reportStopped(from, toAddress string, packet []byte) {
 	if to := c.nodes.find(toAddress); to != nil {
 		contents := readPacket(c.nodes.keys, packet, to.node.Replica)
@@ -82,7 +81,7 @@ func (c *carrier) reportStopped(from, toAddress string, packet []byte) {
 	}
 }
 
-// OpenStream implements simnet.Carrier.
+// OpenStream implements [simnet.Carrier].
 func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
 	s := &streamSniffer{keyLog: &c.nodes.keyLog}
 	direction := func(from, to string, fromServer bool) simnet.CarryWrite {
@@ -94,7 +93,7 @@ func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
 	return direction(from, to, false), direction(to, from, true)
 }
 
-// carry sends a new message on its way from one address to another.
+// carry puts m in flight between two addresses, or delivers it immediately if it has no description.
 func (c *carrier) carry(from, to string, data []byte, m *message) {
 	m.Sent = now()
 	if sent, ok := c.nodes.delayed.LoadAndDelete(string(data)); ok {
@@ -115,7 +114,7 @@ func (c *carrier) carry(from, to string, data []byte, m *message) {
 	c.send(m, latency)
 }
 
-// send makes a message arrive after the time d. The caller must hold c.mu.
+// send schedules m to arrive after d. The caller must hold c.mu.
 func (c *carrier) send(m *message, d time.Duration) {
 	m.Due = now() + watch.Millis(d.Seconds()*1000)
 	c.report(m, "sent")
@@ -140,7 +139,7 @@ func (c *carrier) report(m *message, state string) {
 	c.emit(m)
 }
 
-// handle loses a message, holds it back or releases it. It does nothing if the message has arrived.
+// handle applies a user's action to a message, if it is still in flight. Lost TCP data is retransmitted.
 func (c *carrier) handle(action string, id int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -179,8 +178,8 @@ func (c *carrier) handle(action string, id int) {
 	}
 }
 
-// addSent completes an event about a push with the time of sending, which its receiver does not know. In a merge, the node
-// that has sent the push takes the place of the author.
+// addSent adds the send time, which the receiver can't know, to an event about a push. For a gossiped change, it also
+// replaces the author in e.From with the last hop.
 func (c *carrier) addSent(e *watch.Event) *watch.Event {
 	if e.Via != "" {
 		e.From = e.Via

@@ -16,14 +16,13 @@ import (
 	"parking/repl/lab/session"
 )
 
-// typingTime is the pause before each line of a reader's session. Without it, the next command would always overtake
-// the messages about the last one.
+// typingTime is the pause before a scripted command. Without it, each command would overtake the previous one's messages.
 const typingTime = 4 * latency
 
-// checkAnswer plays the reader's answer to the exercise, and shows whether it is right.
+// checkAnswer runs the reader's solution to the exercise and shows the result.
 func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 	t.slides.Update(func(*watch.Slide) {}) // the page needs the subject before the first event
-	// The picture of the session is one part, which begins when the nodes have found each other.
+	// Draw the session as a single part, starting once the cluster has formed.
 	begin := sync.OnceFunc(func() { t.slides.Update(func(s *watch.Slide) { s.Part = 1 }) })
 	options.Show = func(ctx context.Context, c session.Scene) error {
 		wait.For(ctx, typingTime)
@@ -40,7 +39,7 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 	t.showResult(err)
 }
 
-// showResult shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.
+// showResult puts the exercise's outcome on the slide. A nil failure means that the check passed.
 func (t *Tab) showResult(failure error) {
 	l := t.lesson
 	bug := exercise.Of(l.Number).Bug
@@ -63,10 +62,9 @@ func (t *Tab) showResult(failure error) {
 	})
 }
 
-// pauseNote explains why a session with the command pause may give other answers in a tab.
 const pauseNote = "(A browser tab can't freeze a node, so here <code>pause</code> only cuts it off and the node keeps running.)"
 
-// describeFailure returns a text in HTML that explains why a session does not solve the exercise.
+// describeFailure explains, in HTML, why answer doesn't solve the exercise.
 func describeFailure(failure error, answer string) string {
 	text := "<p>Your session does not solve the exercise yet: " + html.EscapeString(failure.Error()) + ".</p>"
 	if missing, ok := errors.AsType[*exercise.Unsolved](failure); ok && missing.Failure != nil {

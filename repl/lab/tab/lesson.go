@@ -6,7 +6,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// startLesson plays the lesson up to the slide that the setup names. The rest plays at the pace of its reader.
+// startLesson returns once the lesson has skipped ahead to [Setup.Slide]. The rest plays at the reader's pace.
 func (t *Tab) startLesson(ctx context.Context, options session.Options) {
 	skipping, arrive := context.WithCancel(ctx)
 	shown := 0

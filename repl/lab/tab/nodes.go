@@ -29,34 +29,34 @@ import (
 	"parking/repl/lab/session"
 )
 
-// launchTime is how long a process needs to start. Without this time, nodes that start one after the other would have
-// the same age, and Raft could not make the oldest one its first leader.
+// launchTime simulates process startup. Without it, nodes started in sequence would be the same age in virtual time,
+// and Raft couldn't pick the oldest as its first leader.
 const launchTime = 20 * time.Millisecond
 
-// maxNodes limits the cluster to which the user can add a node, because the page has no room for more. A session may start more.
+// maxNodes is how many nodes fit on the page. It limits the user's "start" command, but not sessions.
 const maxNodes = 5
 
-// nodes starts and ends the nodes of a tab. It implements session.Nodes.
+// nodes manages a tab's simulated processes. It implements [session.Nodes]. New and newCarrier set the callbacks.
 type nodes struct {
-	ledger    string // the ledger of the nodes whose flags name none; it does not change after the first start
+	ledger    string // default for --ledger; fixed once a node has started
 	keys      *cookie.Keys
 	keyLog    keyLog
 	network   *simnet.Network
-	onDrop    func(from, toAddress string, packet []byte) // learns of each packet that a fault drops; may be nil
-	delayed   sync.Map                                    // when data that a fault has held up was sent, keyed by its ciphertext
-	onTimer   func(name string, t raft.Timer)             // learns of each change to an election timer; may be nil
+	onDrop    func(from, toAddress string, packet []byte) // if non-nil, called when a fault drops a packet
+	delayed   sync.Map                                    // ciphertext → original send time, for data delayed by a fault
+	onTimer   func(name string, t raft.Timer)             // if non-nil, called when an election timer changes
 	hub       *watch.Hub
 	histories history.Memory
 	board     fault.MemoryBoard
 	running   sync.WaitGroup
 
 	mu     sync.Mutex
-	latest []*process                 // the latest process of each node, in the order in which the nodes first started
-	disks  map[[2]string]*disk.Memory // the simulated disks, by the value of --data and the name of the node
+	latest []*process                 // each node's latest process, in order of first start
+	disks  map[[2]string]*disk.Memory // keyed by --data and node name
 }
 
 func newNodes(ledger string, hub *watch.Hub) (*nodes, error) {
-	keys, err := cookie.FromSecret(make([]byte, cookie.SecretSize)) // the secret may be known, because no message leaves the tab
+	keys, err := cookie.FromSecret(make([]byte, cookie.SecretSize)) // all zeros is safe: no traffic leaves the tab
 	return &nodes{
 		ledger:  ledger,
 		keys:    keys,
@@ -66,25 +66,25 @@ func newNodes(ledger string, hub *watch.Hub) (*nodes, error) {
 	}, errors.Join(err, node.CheckLedger(ledger))
 }
 
-// A process is one run of a node, from its start to its end. It implements repl.Session.
+// A process is one incarnation of a node. It implements [repl.Session]. See nodes.run for leave, kill and exit.
 type process struct {
 	repl.Engine
 	node     *node.Node
 	host     *simnet.Host
 	flags    []string
-	disk     [2]string // the key in nodes.disks; empty without --data
+	disk     [2]string // key into nodes.disks; zero without --data
 	shell    repl.Shell
 	leave    context.CancelFunc
 	kill     func()
-	lifetime context.Context // ends with the process
+	lifetime context.Context // cancelled by exit
 	exit     context.CancelFunc
 
-	isPublished bool // other nodes can find this one; guarded by nodes.mu
+	isPublished bool // visible in the directory; guarded by nodes.mu
 }
 
 func (p *process) isRunning() bool { return p.lifetime.Err() == nil }
 
-// Exec implements repl.Session.
+// Exec implements [repl.Session]. The command is cancelled if the process exits.
 func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) (err error) {
 	if line.Name() == "cookie" && len(line.Args) > 0 {
 		return lot.Refuse(lot.Refused,
@@ -101,12 +101,12 @@ func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 	case !p.isRunning():
 		return lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, p.node.Name())
 	case errors.Is(err, repl.ErrDie):
-		time.AfterFunc(time.Millisecond, p.kill) // so that the page gets the event about this command
+		time.AfterFunc(time.Millisecond, p.kill) // let the command's event reach the page first
 	}
 	return err
 }
 
-// parseFlags sets those parts of a node's configuration that make sense in a tab. It returns the value of --data.
+// parseFlags applies the flags that a tab supports to cfg and returns the value of --data.
 func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	f := flag.NewFlagSet("", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
@@ -126,8 +126,8 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	return data, nil
 }
 
-// launch starts a node, and does not wait until it is ready. A node keeps its address when it starts again. A new node
-// must find fewer than limit others.
+// launch starts a node without waiting for it to be ready. A restarted node keeps its address. A new one is refused if
+// there are already limit nodes, dead or alive.
 func (n *nodes) launch(name string, flags []string, limit int) (p *process, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -186,7 +186,7 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	return p, nil
 }
 
-// run runs a process, and sends its events to the hub.
+// run starts p's goroutines and forwards its events to the hub.
 func (n *nodes) run(p *process) {
 	membership, leave := context.WithCancel(context.Background())
 	p.lifetime, p.exit = context.WithCancel(context.Background())
@@ -196,7 +196,7 @@ func (n *nodes) run(p *process) {
 		n.detachDisk(p)
 		p.exit()
 		_ = p.host.Shutdown()
-		leave() // Go cannot kill goroutines, so the node leaves, but without a network
+		leave() // goroutines can't be killed, so let the node shut down with its network gone
 	}
 	event.On[raft.Timer](p.node.Events()).Attach(func(t raft.Timer) {
 		if n.onTimer != nil && p.isRunning() {
@@ -221,12 +221,12 @@ func (n *nodes) run(p *process) {
 	})
 	n.running.Go(func() {
 		defer p.exit()
-		_ = p.node.Run(membership) // Start reports why a node has not started
+		_ = p.node.Run(membership) // nodes.start reports startup errors
 	})
 }
 
-// detachDisk copies the disk of a process for the next start. The goroutines of a killed process go on for a while, and
-// must not change this copy.
+// detachDisk snapshots p's disk for the next incarnation. A killed process's goroutines linger, and their writes must
+// not survive.
 func (n *nodes) detachDisk(p *process) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -235,12 +235,12 @@ func (n *nodes) detachDisk(p *process) {
 	}
 }
 
-// Start implements session.Nodes.
+// Start implements [session.Nodes].
 func (n *nodes) Start(ctx context.Context, names, flags []string) error {
 	return n.start(ctx, names, flags, math.MaxInt)
 }
 
-// add starts a node for the user: a dead one with the flags of its last start, or a new one with those of the first node.
+// add implements the "start" command. A dead node reuses its flags, and a new one copies the first node's.
 func (n *nodes) add(ctx context.Context, name string) error {
 	if !lot.ValidName(name) {
 		return lot.Refuse(lot.Usage, `"start" takes one node name (lowercase letters, digits or hyphens), as in "start mary"`)
@@ -278,7 +278,7 @@ func (n *nodes) start(ctx context.Context, names, flags []string, limit int) err
 	return nil
 }
 
-// End implements session.Nodes.
+// End implements [session.Nodes].
 func (n *nodes) End(ctx context.Context, name string, how session.Ending) error {
 	p := n.find(name)
 	switch {
@@ -293,7 +293,7 @@ func (n *nodes) End(ctx context.Context, name string, how session.Ending) error 
 	return nil
 }
 
-// restart starts a node again, with the flags of its last start. If the node runs, it leaves first.
+// restart stops a node gracefully, if it is running, and starts it with the same flags.
 func (n *nodes) restart(ctx context.Context, name string) error {
 	p := n.find(name)
 	if p == nil {
@@ -305,10 +305,10 @@ func (n *nodes) restart(ctx context.Context, name string) error {
 	return n.Start(ctx, []string{name}, p.flags)
 }
 
-// Shell implements session.Nodes.
+// Shell implements [session.Nodes].
 func (n *nodes) Shell(name string) *repl.Shell { return &n.find(name).shell }
 
-// Running implements session.Nodes.
+// Running implements [session.Nodes].
 func (n *nodes) Running() (names []string) {
 	for _, p := range n.filter((*process).isRunning) {
 		names = append(names, p.node.Name())
@@ -316,17 +316,16 @@ func (n *nodes) Running() (names []string) {
 	return names
 }
 
-// Check implements session.Nodes. It finds no error, because the user may kill any node while a session plays.
+// Check implements [session.Nodes]. It never fails, because the user is free to kill nodes during a session.
 func (n *nodes) Check() error { return nil }
 
-// filter returns the latest processes that fulfil a condition.
+// filter returns the matching processes in n.latest. It calls match with n.mu held.
 func (n *nodes) filter(match func(*process) bool) []*process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(n.latest), func(p *process) bool { return !match(p) })
 }
 
-// first returns the first of the latest processes that fulfils a condition, or nil.
 func (n *nodes) first(match func(*process) bool) *process {
 	if matches := n.filter(match); len(matches) > 0 {
 		return matches[0]
@@ -334,18 +333,17 @@ func (n *nodes) first(match func(*process) bool) *process {
 	return nil
 }
 
-// find returns the latest process of the node with this name or this address, or nil.
+// find returns a node's latest process, which may have exited, or nil if the node has never run.
 func (n *nodes) find(nameOrAddr string) *process {
 	return n.first(func(p *process) bool { return p.node.Name() == nameOrAddr || p.host.Addr() == nameOrAddr })
 }
 
-// isDead reports whether a node has run, and runs no more.
 func (n *nodes) isDead(name string) bool {
 	p := n.find(name)
 	return p != nil && !p.isRunning()
 }
 
-// close makes all nodes leave, and waits for their end.
+// close shuts down every node gracefully and waits for their goroutines.
 func (n *nodes) close() {
 	for _, p := range n.filter((*process).isRunning) {
 		p.leave()
@@ -353,7 +351,7 @@ func (n *nodes) close() {
 	n.running.Wait()
 }
 
-// A witness is the network of one process. It implements fault.Witness.
+// A witness is a process's transport. It implements [fault.Witness] to learn what injected faults do to its traffic.
 type witness struct {
 	*simnet.Host
 	nodes *nodes
@@ -369,7 +367,7 @@ func (w witness) Dropped(packet []byte, to member.Address) {
 // Delayed records the real send time of data that is about to reach the carrier.
 func (w witness) Delayed(data []byte, sent time.Time) { w.nodes.delayed.Store(string(data), sent) }
 
-// A directory lets one process find the others. It implements node.Directory and fault.Board.
+// A directory is one process's view of the simulated runtime directory. It implements [node.Directory] and [fault.Board].
 type directory struct {
 	*fault.MemoryBoard
 	nodes *nodes

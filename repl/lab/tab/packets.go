@@ -16,28 +16,28 @@ import (
 	"parking/node/lab/watch"
 )
 
-// The nodes do not report their messages. Like a packet sniffer that has the keys, the code in this file and in
-// streams.go decrypts what they send, in order to describe it.
+// Nodes aren't instrumented to report their messages. Instead, this file and streams.go work like a packet sniffer that
+// has been given the keys.
 
-// contents says what a message contains.
+// contents describes a message for the page.
 type contents struct {
-	What      string   `json:"what"`              // completes "larry sends gary"; empty: the page does not show the message
-	IsRoutine bool     `json:"routine,omitempty"` // the nodes send such messages all the time, or the receiver knows everything in it
-	Dots      []string `json:"dots,omitempty"`    // the changes in the message
+	What      string   `json:"what"`              // completes "larry sends gary ..."; empty hides the message
+	IsRoutine bool     `json:"routine,omitempty"` // background traffic, or nothing new to the receiver
+	Dots      []string `json:"dots,omitempty"`    // IDs of the changes it carries
 	Parts     []part   `json:"parts,omitempty"`
 }
 
-// A part is a message of SWIM or Raft, or half of a call. A packet or a write can have several. The pictures of the
-// lessons choose among them.
+// A part is a SWIM message, a Raft message, or an RPC request or response. One packet or write can carry several, and
+// each lesson's diagram picks the ones it needs.
 type part struct {
-	Type string `json:"type"` // a name in swimTypes or raftMessages, or that of a call
+	Type string `json:"type"` // a name from swimTypes or raftMessages, or an RPC method
 
-	IsAnswer bool `json:"isAnswer,omitempty"` // of a call
+	IsAnswer bool `json:"isAnswer,omitempty"` // RPC: this is the response
 
-	SeqNo uint32 `json:"seq,omitempty"`  // of SWIM: joins a probe, the request to repeat it, and their answers
-	Node  string `json:"node,omitempty"` // of SWIM: the member that the message is about
+	SeqNo uint32 `json:"seq,omitempty"`  // SWIM: correlates a ping, its ping-reqs and their acks
+	Node  string `json:"node,omitempty"` // SWIM: the member concerned
 
-	// These are fields of raft.Summary.
+	// Raft: see [raft.Summary].
 	Term       uint64 `json:"term,omitempty"`
 	LogTerm    uint64 `json:"logTerm,omitempty"`
 	Index      uint64 `json:"index,omitempty"`
@@ -47,7 +47,7 @@ type part struct {
 	RejectHint uint64 `json:"rejectHint,omitempty"`
 }
 
-// merge returns the more important one of two descriptions, with the parts of both.
+// merge combines the parts of c and other under the more notable description. On a tie, c wins.
 func (c contents) merge(other contents) contents {
 	parts := append(c.Parts, other.Parts...)
 	otherIsNotable := other.What != "" && !other.IsRoutine
@@ -58,10 +58,10 @@ func (c contents) merge(other contents) contents {
 	return c
 }
 
-// swimTypes names the messages of memberlist that become parts, by their first byte.
+// swimTypes names the memberlist message types that are reported as parts.
 var swimTypes = map[byte]string{0: "ping", 1: "ping-req", 2: "ack", 3: "suspect", 4: "alive"}
 
-// swimMessages describes the messages of the library memberlist by their first byte.
+// swimMessages describes memberlist's messages by type, which is their first byte.
 var swimMessages = map[byte]contents{
 	0:  {What: "a probe", IsRoutine: true},
 	1:  {What: "a request for an indirect probe"},
@@ -72,17 +72,18 @@ var swimMessages = map[byte]contents{
 	11: {What: "news that an indirect probe has failed"},
 }
 
-// These first bytes begin messages that contain other messages.
+// The memberlist message types that wrap other messages.
 const (
 	compoundMessage = 7
 	serfMessage     = 8
 	crcMessage      = 12
 )
 
-// readPacket describes a packet of Serf for a node with this replica. The packet has two bytes, the name of the cluster,
-// one byte, a nonce, and the encrypted message.
+// readPacket decrypts and describes a memberlist packet. Its label is the cluster name, and its layout is:
+//
+//	type (1) | label length (1) | label | encryption version (1) | nonce | ciphertext
 func readPacket(keys *cookie.Keys, packet []byte, receiver *replica.Store) contents {
-	block, _ := aes.NewCipher(keys.Gossip()) // fails only for a key of the wrong length
+	block, _ := aes.NewCipher(keys.Gossip()) // the key length is always valid
 	gcm, _ := cipher.NewGCM(block)
 	labelEnd := 2 + packet[1]
 	label := packet[2:labelEnd]
@@ -97,7 +98,7 @@ func readGossip(m []byte, receiver *replica.Store) (c contents) {
 	case len(m) < 2:
 	case m[0] == crcMessage:
 		return readGossip(m[5:], receiver)
-	case m[0] == compoundMessage: // the number of messages, their lengths, and the messages
+	case m[0] == compoundMessage: // type, count, 16-bit lengths, messages
 		count := int(m[1])
 		rest := m[2+2*count:]
 		for i := range count {
@@ -107,7 +108,7 @@ func readGossip(m []byte, receiver *replica.Store) (c contents) {
 		}
 	case m[0] == serfMessage:
 		var event struct{ Payload []byte }
-		_ = codec.NewDecoder(bytes.NewReader(m[2:]), new(codec.MsgpackHandle)).Decode(&event) // other events have no changes
+		_ = codec.NewDecoder(bytes.NewReader(m[2:]), new(codec.MsgpackHandle)).Decode(&event) // only user events carry changes
 		changes, _ := crdt.Decode(event.Payload)
 		c = describeChanges(changes)
 		if c.What != "" {
@@ -121,7 +122,7 @@ func readGossip(m []byte, receiver *replica.Store) (c contents) {
 				SeqNo uint32
 				Node  string
 			}
-			_ = codec.NewDecoder(bytes.NewReader(m[1:]), new(codec.MsgpackHandle)).Decode(&fields) // memberlist has encoded it
+			_ = codec.NewDecoder(bytes.NewReader(m[1:]), new(codec.MsgpackHandle)).Decode(&fields) // trusted input
 			c.Parts = []part{{Type: name, SeqNo: fields.SeqNo, Node: fields.Node}}
 		}
 	}
@@ -136,7 +137,7 @@ func describeChanges(changes []crdt.Mutation) (c contents) {
 		case crdt.Entry:
 			c = c.merge(contents{What: "the entry of " + string(m.Plate)})
 		case crdt.Exit:
-			c = c.merge(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // its entry has the plate
+			c = c.merge(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // an exit may name only its entry
 		default:
 			c = c.merge(contents{What: "a change to a gate or setting", IsRoutine: true})
 		}

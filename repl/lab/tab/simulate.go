@@ -5,8 +5,8 @@ import (
 	"parking/repl/lab/session"
 )
 
-// Simulate returns the nodes of a tab without its page. In a bubble of testing/synctest, they play sessions in virtual
-// time. The caller must call stop, which ends all nodes.
+// Simulate returns a tab's nodes without a page, for playing sessions in virtual time inside a [testing/synctest] bubble.
+// The caller must call stop to shut them down.
 func Simulate(ledger string) (_ session.Nodes, stop func(), err error) {
 	n, err := newNodes(ledger, watch.NewLocalHub(func(*watch.Event) {}))
 	if err != nil {

@@ -21,10 +21,10 @@ import (
 	"parking/lot/wire"
 )
 
-// A keyLog has the secrets of new TLS connections, by a label and the random number of the client.
+// A keyLog collects TLS traffic secrets, keyed by "CLIENT" or "SERVER" plus the client random.
 type keyLog struct{ secrets sync.Map }
 
-// Write stores a line of tls.Config.KeyLogWriter.
+// Write takes one line from tls.Config.KeyLogWriter: a label, the client random and the secret.
 func (k *keyLog) Write(line []byte) (int, error) {
 	fields := strings.Fields(string(line))
 	if strings.HasSuffix(fields[0], "_TRAFFIC_SECRET_0") {
@@ -36,16 +36,16 @@ func (k *keyLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A streamSniffer describes the writes to one stream, in both directions.
+// A streamSniffer decodes both directions of a connection, which carries Serf's own protocol, HTTP/2 or a peer.Lane.
 type streamSniffer struct {
 	keyLog *keyLog
 
 	mu           sync.Mutex
-	clientRandom string // the random number of the TLS client; empty if the stream belongs to Serf
+	clientRandom string // in hex; empty for Serf, which doesn't use TLS
 	client       decrypter
 	server       decrypter
 	headers      *hpack.Decoder    // nil unless the stream carries HTTP/2
-	calls        map[uint32]string // the names of the open calls, by the ID of their HTTP/2 stream
+	calls        map[uint32]string // methods of unanswered RPCs, by HTTP/2 stream ID
 }
 
 const (
@@ -83,7 +83,7 @@ func (s *streamSniffer) read(data []byte, fromServer bool) contents {
 	switch {
 	case s.headers != nil:
 		return s.readRPCs(side, fromServer)
-	case fromServer: // an acknowledgement on a lane, or the first frame of an HTTP/2 server
+	case fromServer: // a lane's acknowledgement, or an HTTP/2 server's first frame
 		side.plain = nil
 		return contents{}
 	}
@@ -92,10 +92,10 @@ func (s *streamSniffer) read(data []byte, fromServer bool) contents {
 
 // A decrypter decrypts one direction of a TLS 1.3 connection (RFC 8446, sections 5.2, 5.3 and 7.3).
 type decrypter struct {
-	ciphers       []cipher.AEAD // crypto/tls uses ChaCha20, unless the processor has instructions for AES
+	ciphers       []cipher.AEAD // candidates: crypto/tls picks AES if the CPU accelerates it, otherwise ChaCha20
 	iv            []byte
-	seq           uint64 // the number of decrypted records
-	sealed, plain []byte // the bytes that nobody has read yet
+	seq           uint64 // sequence number of the next record
+	sealed, plain []byte // unconsumed ciphertext and plaintext
 }
 
 func (d *decrypter) setSecret(secret []byte) {
@@ -105,14 +105,14 @@ func (d *decrypter) setSecret(secret []byte) {
 		key, _ := hkdf.Expand(sha256.New, secret, info, int(size))
 		return key
 	}
-	chacha, _ := chacha20poly1305.New(expand("key", 32)) // these calls fail only for keys of the wrong length
+	chacha, _ := chacha20poly1305.New(expand("key", 32)) // the key lengths are always valid
 	block, _ := aes.NewCipher(expand("key", 16))
 	gcm, _ := cipher.NewGCM(block)
 	d.ciphers = []cipher.AEAD{chacha, gcm}
 	d.iv = expand("iv", 12)
 }
 
-// decrypt adds the data of all complete records to d.plain. It skips the handshake, which TLS encrypts with other keys.
+// decrypt appends the plaintext of each complete record to d.plain. Handshake records use other keys and are skipped.
 func (d *decrypter) decrypt(data []byte) {
 	d.sealed = append(d.sealed, data...)
 	for {
@@ -131,8 +131,8 @@ func (d *decrypter) decrypt(data []byte) {
 	}
 }
 
-// cutFrame removes the first frame from a buffer and returns it, or returns nil if the frame is not complete. A frame
-// begins with a header, in which size bytes at the given offset say how many bytes follow the header.
+// cutFrame removes and returns the first frame in buffer, or nil if it is incomplete. A frame starts with header bytes,
+// of which [offset:offset+size] hold the payload's big-endian length.
 func cutFrame(buffer *[]byte, offset, size, header int) (frame []byte) {
 	if len(*buffer) < header {
 		return nil
@@ -147,7 +147,7 @@ func cutFrame(buffer *[]byte, offset, size, header int) (frame []byte) {
 	return frame
 }
 
-// rpcMessages describes the request and the answer of the calls that the page shows.
+// rpcMessages describes the RPCs that the page shows, by method.
 var rpcMessages = map[string]struct{ request, response contents }{
 	"Hello":  {contents{What: "a request to join"}, contents{What: "the answer to its request to join"}},
 	"Digest": {contents{What: "a request for its digest", IsRoutine: true}, contents{What: "a digest", IsRoutine: true}},
@@ -157,8 +157,8 @@ var rpcMessages = map[string]struct{ request, response contents }{
 	"Order":  {contents{What: "an order for a gate"}, contents{What: "the answer to the order"}},
 }
 
-// readRPCs describes the frames of HTTP/2 (RFC 9113, section 4.1) that a side has written. It reports a request when the
-// client sends the headers of a call, and an answer when the server sends the first data for this call.
+// readRPCs consumes side's HTTP/2 frames (RFC 9113, section 4.1). A request is represented by its HEADERS frame, and a
+// response by its first non-empty DATA frame.
 func (s *streamSniffer) readRPCs(side *decrypter, fromServer bool) (c contents) {
 	const header = 9
 	const dataFrame, headersFrame = 0, 1
@@ -184,12 +184,12 @@ func (s *streamSniffer) readRPCs(side *decrypter, fromServer bool) (c contents) 
 			method := s.calls[id]
 			c = c.merge(rpcMessages[method].response)
 			c.Parts = append(c.Parts, part{Type: method, IsAnswer: true})
-			delete(s.calls, id) // the rest of the answer waits behind this part
+			delete(s.calls, id) // later frames stay hidden, but still queue behind this one
 		}
 	}
 }
 
-// raftMessages describes the messages of go.etcd.io/raft by their names.
+// raftMessages describes go.etcd.io/raft's messages by type.
 var raftMessages = map[string]contents{
 	"MsgPreVote":       {What: "a request for a pre-vote"},
 	"MsgPreVoteResp":   {What: "a pre-vote"},
@@ -206,7 +206,7 @@ var raftMessages = map[string]contents{
 	"MsgTimeoutNow":    {What: "a request to take over as leader"},
 }
 
-// readLane describes the messages that a node has written to a peer.Lane.
+// readLane consumes and describes the length-prefixed messages of a peer.Lane.
 func readLane(side *decrypter) (c contents) {
 	for {
 		frame := cutFrame(&side.plain, 0, 4, 4)
@@ -219,7 +219,7 @@ func readLane(side *decrypter) (c contents) {
 		c = c.merge(describeChanges(changes))
 		for _, encoded := range m.GetGroup().GetFrames() {
 			var f raft.Frame
-			_ = f.Decode(encoded.GetMessage()) // a part of a large snapshot gets no description
+			_ = f.Decode(encoded.GetMessage()) // chunks of a large snapshot go undescribed
 			c = c.merge(describeRaft(f.Summary()))
 		}
 	}

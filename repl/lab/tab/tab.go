@@ -1,8 +1,11 @@
-// Package tab runs a whole cluster in one process, on a network in memory. The web site runs it in a browser tab.
+// Package tab runs a whole cluster in one process, on an in-memory network, so that the site can run it in a browser tab.
 //
-// The page sends the cluster inputs, such as commands, and the cluster sends events. The page never asks for an event,
-// because each call into the program changes the order of its goroutines. So the same inputs at the same moments repeat
-// a run exactly, if the browser provides the same clock and the same random numbers: see cmd/site/static/clock.js.
+// The page sends inputs, such as commands, and the cluster pushes events back. The page never polls, because any call
+// into the program perturbs goroutine scheduling. Given the same clock and random numbers (see cmd/site/static/clock.js),
+// the same inputs at the same times therefore reproduce a run exactly.
+//
+// Start with tab.go. nodes.go simulates processes and carrier.go delivers their messages, which packets.go and
+// streams.go decode for display.
 package tab
 
 import (
@@ -29,64 +32,64 @@ import (
 	"parking/repl/lab/slides"
 )
 
-// A Setup says what a tab runs. The zero Setup starts three nodes with the ledger crdt, and an empty lot whose gates all
-// run on larry. Links contain a Setup, so its fields must keep their meaning.
+// A Setup describes what a tab runs. The zero value is free play: three CRDT nodes and an empty lot, with every gate on
+// larry. Setups are encoded in shared links, so the fields must stay backward compatible.
 type Setup struct {
-	Ledger       string      // the ledger of the three nodes
-	Spaces       int         // 0: the default of a node
-	SpreadsGates bool        // each node begins with a gate
-	Vehicles     []lot.Plate // are in the lot at the beginning
-	HasDisks     bool        // each node has --data
+	Ledger       string      // empty for the default
+	Spaces       int         // 0 for the default
+	SpreadsGates bool        // rebalance the gates at startup
+	Vehicles     []lot.Plate // parked at startup
+	HasDisks     bool        // give each node a simulated disk
 
-	Lesson int     // the number of the lesson to play instead; 0: none
-	Slide  int     // the slide at which the lesson first waits for its reader; 0: the first
-	Answer *string // the reader's answer to the exercise of this lesson, to check instead; may be nil
+	Lesson int     // lesson to play, or 0 for free play
+	Slide  int     // slide to skip to
+	Answer *string // if non-nil, a solution to the lesson's exercise, which is checked instead
 }
 
-// An Input is something that the user of the page does.
+// An Input is a user action. Its Kind determines which fields apply.
 type Input struct {
 	Kind       string // command, measure, next, lose, hold or release
-	Number     int    // counts the inputs; the reply to a command or to measure has the same number
-	Node, Line string // command: the line, and the node at whose prompt the user has typed it
-	Slide      int    // next: the slide whose step to play
+	Number     int    // sequence number, echoed in the reply to command or measure
+	Node, Line string // command: where it was typed, and its text
+	Slide      int    // next: the slide to advance from
 	Text       string // next: the reader's prediction
-	Messages   []int  // lose, hold and release: the IDs of the messages
+	Messages   []int  // lose, hold, release: message IDs
 }
 
-// A reply is the event that answers an input. The reply with the number 0 says that the setup is complete.
+// A reply is the response to an Input. Reply 0 reports the result of the setup.
 type reply struct {
 	Kind   string `json:"kind"`
 	Number int    `json:"number"`
 	repl.PageReply
 
-	// These fields answer measure.
-	Figures [][2]string     `json:"figures,omitempty"` // the meaning and the value of each figure, for people
+	// Set only for measure.
+	Figures [][2]string     `json:"figures,omitempty"` // label and formatted value
 	Values  session.Figures `json:"values,omitempty"`
 }
 
-// A Tab is a cluster with one user.
+// A Tab is a simulated cluster driven by one page.
 type Tab struct {
 	setup   Setup
 	lesson  session.Lesson
 	nodes   *nodes
 	carrier *carrier
 	slides  *slides.Presentation // nil without a lesson
-	ready   chan struct{}        // closes when the setup is complete
+	ready   chan struct{}        // closed when the setup is complete
 	running sync.WaitGroup
 
 	mu   sync.Mutex
 	send func(event []byte)
 }
 
-// startupTime is the time that the tab gives three nodes to start. It does not depend on the ledger, so a comparison can
-// repeat each input at the same moment under both ledgers.
+// startupTime is the duration to which free play's setup is padded. Both ledgers then become ready at the same time, so
+// a comparison can replay the inputs on the same schedule.
 const startupTime = time.Second
 
-// joinTime is the time in which all nodes learn of a node that has become ready.
+// joinTime is long enough for every node to learn that a new one is ready.
 const joinTime = 200 * time.Millisecond
 
-// New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,
-// with those about messages and election timers, and with replies.
+// New returns a Tab. It starts no nodes; see [Tab.Run]. The Tab calls send, never concurrently, with each JSON-encoded
+// event: the live page's usual ones, plus messages, election timers and replies.
 func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 	t = &Tab{setup: s, send: send, ready: make(chan struct{})}
 	if s.Lesson != 0 {
@@ -109,10 +112,10 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 	return t, nil
 }
 
-// start carries out the setup. A lesson goes on after start has returned, because it waits for its reader.
+// start carries out the setup. A lesson keeps playing in the background after it returns.
 func (t *Tab) start(ctx context.Context) error {
 	options := session.DefaultOptions()
-	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse a command before the pause ends
+	options.Resume = 3 * time.Second // a paused node is only cut off here, so give it time to respond before it resumes
 	switch {
 	case t.slides == nil:
 		padding := time.After(startupTime)
@@ -127,7 +130,7 @@ func (t *Tab) start(ctx context.Context) error {
 	return nil
 }
 
-// openLot starts the three nodes of free play, and prepares their lot.
+// openLot sets up the cluster for free play.
 func (t *Tab) openLot(ctx context.Context) error {
 	var flags []string
 	if t.setup.Spaces != 0 {
@@ -157,7 +160,7 @@ func (t *Tab) openLot(ctx context.Context) error {
 	return nil
 }
 
-// Run starts the nodes, and handles inputs until ctx ends. It returns when all nodes have ended.
+// Run starts the cluster and handles inputs until ctx is done. It returns once every node has exited.
 func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 	defer t.nodes.close()
 	defer t.running.Wait()
@@ -207,20 +210,20 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	}
 }
 
-// measure returns the figures that the nodes have recorded so far.
+// measure returns the statistics of the run so far.
 func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
 	running := t.nodes.filter((*process).isRunning)
 	if len(running) == 0 {
 		return nil, lot.Refuse(lot.Unreachable, "cannot get the figures because no nodes are running; restart one")
 	}
 	figures, err := session.Measure(ctx, running[0])
-	if figures != nil { // the user has not let in the vehicles of the setup
+	if figures != nil { // count only the user's vehicles
 		figures["accepted"] = max(0, figures["accepted"]-float64(len(t.setup.Vehicles)))
 	}
 	return figures, err
 }
 
-// execOn runs a line without a prefix on a node.
+// execOn runs a line, stripped of any "NAME>" prefix, on the named node.
 func (t *Tab) execOn(ctx context.Context, name, typed string) (answer string, code lot.Code) {
 	if repl.Parse(typed).Name() == "ui" {
 		return "you are already on the live page; its menu has a link to this run", lot.Refused
@@ -232,11 +235,11 @@ func (t *Tab) execOn(ctx context.Context, name, typed string) (answer string, co
 	return repl.ExecForPage(exec, die)(ctx, typed)
 }
 
-// startLine matches the command start, which only a tab has. The group is its argument.
+// startLine matches the tab-only "start" command and captures its argument.
 var startLine = regexp.MustCompile(`^\s*(?:[a-z0-9-]+>)?start(\s.*)?$`)
 
-// exec runs a command on a node. A node cannot start another one, or restart,
-// pause or end itself, so exec does that for it.
+// exec runs a command on the named node. It intercepts what the node can't do on its own: starting another node, and
+// restarting, pausing or stopping itself.
 func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	p := t.nodes.find(name)
 	others := t.nodes.filter(func(other *process) bool { return other != p && other.isRunning() })
@@ -254,7 +257,7 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 	case p == nil:
 		running := cmp.Or(strings.Join(t.nodes.Running(), " "), "none")
 		return lot.Refuse(lot.Usage, "unknown node %.40s; running nodes: %s", name, running)
-	case line.Name() == "restart" && (target == name || !p.isRunning() || t.nodes.isDead(target)): // also with --no-faults
+	case line.Name() == "restart" && (target == name || !p.isRunning() || t.nodes.isDead(target)): // even with --no-faults
 		err = t.nodes.restart(ctx, target)
 		done = target + " starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
@@ -269,29 +272,27 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 		return err
 	}
 	answer := "ok   " + done + "\n"
-	p.Typed.Emit(news.Typed{Line: line.Text, Began: began, Answer: answer}) // so that a repeated run shows the command, too
+	p.Typed.Emit(news.Typed{Line: line.Text, Began: began, Answer: answer}) // so that replays show the command
 	_, err = io.WriteString(out, answer)
 	return err
 }
 
-// reportTimer tells the page about a node's election timer: see Timer in repl/lab/page/static/timers.js.
+// reportTimer sends a node's election timer to the page. See Timer in repl/lab/page/static/timers.js.
 func (t *Tab) reportTimer(name string, timer raft.Timer) {
 	due := max(0, timer.Deadline.UnixMilli())
 	t.emit(map[string]any{"kind": "timer", "at": now(), "node": name, "due": due, "attempts": timer.Attempts})
 }
 
-// emit sends an event to the page.
 func (t *Tab) emit(event any) {
 	text, err := json.Marshal(event)
 	if err != nil {
-		panic(err) // impossible: all events can be encoded
+		panic(err) // every event type is encodable
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.send(text)
 }
 
-// now returns the current time in the format that events use.
 func now() watch.Millis { return millis(time.Now()) }
 
 func millis(t time.Time) watch.Millis { return watch.Millis(float64(t.UnixMicro()) / 1000) }
