@@ -23,15 +23,15 @@ import (
 //go:embed *.html static/*.html static/*.js static/*.css static/rounds static/story static/write
 var source embed.FS
 
-// A site maps the path of each file to its content.
+// A site maps file paths to their contents.
 type site map[string][]byte
 
-// versionFile says which program belongs to a site. It also shows that a directory contains a site.
+// versionFile identifies the site's program. It also marks a directory as safe to overwrite.
 const versionFile = "version.js"
 
-// build writes the site to a directory. The directory may contain an earlier site, but nothing else.
+// build writes the site to dir, which must be new, empty apart from dotfiles, or hold an earlier build.
 func build(ctx context.Context, dir string) error {
-	existing, _ := os.ReadDir(dir) // if dir is unusable, writing reports the reason
+	existing, _ := os.ReadDir(dir) // an unusable dir is reported when we write to it
 	existing = slices.DeleteFunc(existing, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ".") })
 	version, _ := os.ReadFile(filepath.Join(dir, versionFile))
 	holdsSite := bytes.Contains(version, []byte("PROGRAM_SIZES"))
@@ -78,22 +78,21 @@ func build(ctx context.Context, dir string) error {
 	return nil
 }
 
-// inlined lists the packages in which the program spends most of its time. The compiler inlines calls only in these
-// packages, because inlining in all packages makes the download a megabyte larger.
+// inlined lists the program's hot packages. Inlining is disabled elsewhere, which takes a megabyte off the download.
 var inlined = []string{
 	"runtime", "internal/...", "sync/...", "math/bits", "encoding/binary", ".../chacha20", ".../poly1305",
 	"crypto/internal/fips140deps/...",
 	"crypto/internal/fips140/edwards25519/...", "crypto/internal/fips140/aes/...", "crypto/internal/fips140/sha...",
 }
 
-// compile builds cmd/tab for WebAssembly. It returns the program, and Go's script that runs the program in a browser.
+// compile builds cmd/tab for WebAssembly. It returns the binary and the toolchain's matching wasm_exec.js.
 func compile(ctx context.Context) (program, goSupport []byte, err error) {
 	dir, err := os.MkdirTemp("", "parking-wasm-")
 	if err != nil {
 		return nil, nil, err
 	}
 	defer os.RemoveAll(dir)
-	// With these flags, the same source and the same version of Go give the same program, so links stay valid.
+	// Build reproducibly: a shared link replays exactly only on an identical binary.
 	args := []string{
 		"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", filepath.Join(dir, "tab"), "-gcflags=all=-l",
 	}
@@ -132,8 +131,8 @@ func (s site) addFiles(files fs.FS, dir string) error {
 	})
 }
 
-// addLicences adds the licences of Go, which also cover wasm_exec.js, and of the program's libraries. All other scripts
-// are parking's own, and the site has no fonts.
+// addLicences adds the licences of Go (which covers wasm_exec.js) and of the program's dependencies. The site has no
+// other third-party scripts or fonts.
 func (s site) addLicences(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "parking-licences-")
 	if err != nil {
@@ -153,14 +152,15 @@ func (s site) addLicences(ctx context.Context) error {
 	return s.addFiles(os.DirFS(dir), "licences")
 }
 
-// addProgram adds the packed program, and completes the scripts that need its name or a list of all other files.
+// addProgram adds the gzipped program and generates version.js and the header of offline.js. Files added later aren't
+// available offline.
 func (s site) addProgram(program []byte) {
-	// The version depends on everything that decides how a run goes.
+	// Hash everything that can affect a replay.
 	sum := sha256.Sum256(slices.Concat(program, s["clock.js"], s["run.js"], s["wasm_exec.js"]))
 	version := fmt.Sprintf("%.6x", sum)
 	name := "parking-" + version + ".wasm.gz"
 	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; a buffer never fails
+	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; writes to a buffer can't fail
 	_, _ = w.Write(program)
 	_ = w.Close()
 	constants := fmt.Sprintf("const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d]", version, name, packed.Len(), len(program))

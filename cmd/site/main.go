@@ -1,47 +1,49 @@
-// Command site builds the web site on which a whole cluster runs in a browser tab. The site has only static files.
+// Command site builds the static website that runs a whole cluster in a browser tab. See docs/site.md for its features.
 //
-//	go run ./cmd/site        builds the site, serves it on this computer, and opens it in a browser
-//	go run ./cmd/site DIR    writes the site and its licences to a directory, for any web server
+//	go run ./cmd/site        build the site, serve it locally and open a browser
+//	go run ./cmd/site DIR    write the site and its licences to DIR, for any web server
 //
-// docs/site.md describes the site. Its program is cmd/tab, in which repl/lab/tab replaces the server of the live page: it
-// runs the nodes on a network in memory, and decrypts their messages to describe them.
+// Start with build.go. It compiles cmd/tab ("the program") to WebAssembly and bundles it with the live page. In the
+// browser, repl/lab/tab stands in for the live page's server.
 //
-// Go in WebAssembly has one thread, and gets its time, timers and random numbers from the browser. clock.js replaces all
-// three, and its clock jumps from one timer to the next. So even on a busy computer, no node looks dead, and the same seed
-// and inputs give the same run. To go back, the page repeats the run from its beginning.
+// Runs are deterministic. Under WebAssembly, Go is single-threaded and gets its time, timers and random numbers from
+// JavaScript, where clock.js replaces all three. Its virtual clock jumps from timer to timer, so a busy machine can't
+// make a node look dead. To rewind, the page replays the same seed and inputs from the start.
 //
-// The scripts are in static:
+// # Free play and lessons (static)
 //
-//   - worker.js and run.js run the program in a web worker, at the chosen speed and with the clock of clock.js.
-//   - tab.js and cluster.js connect the scripts of the live page to the worker, in place of a server.
-//   - start.js, visit.js and link.js find the first run, and store a run in the browser's history or in a link.
-//   - advice.js derives the next suggestion from a run, and difference.js the sentence that compares two runs.
-//   - rounds has, for each subject, the choice among the messages that only a tab can see.
-//   - rpc.js describes Raft's messages in the terms of the paper.
-//   - download.js stores the program only after it has compiled, and downloads it again if a cached copy is damaged.
-//   - offline.js stores the whole site, and serves each page with and without .html, because some hosts redirect.
+//   - worker.js and run.js run the program in a web worker at the chosen speed.
+//   - tab.js and cluster.js connect the live page's scripts to the worker.
+//   - start.js, visit.js and link.js pick the initial run, and save runs in the browser history or a link.
+//   - advice.js suggests what to try next, and difference.js sums up how two runs differ.
+//   - rounds/ selects which of the sniffed messages each subject draws.
+//   - rpc.js describes Raft messages in the paper's terms.
+//   - download.js caches the program once it has compiled, and refetches a corrupt copy.
+//   - offline.js caches the whole site. It serves pages with and without .html, because some hosts redirect.
 //
-// The scripts of the story are in static/story:
+// # The story (static/story)
 //
-//   - steps.js has the commands, the conditions that the story awaits, and the texts.
-//   - recorder.js and worker.js play the steps on the nodes, and send the page each step with its frames.
-//   - scene.js turns the events and messages of the nodes into a picture, which is a plain object.
-//   - drawing.js and drawing.css draw a picture as SVG, and describe it for screen readers.
-//   - main.js, theme.css and story.css show the step that the address names.
+//   - steps.js defines each step's commands, wait conditions and text.
+//   - recorder.js and worker.js run the steps and send their frames to the page.
+//   - scene.js reduces events and messages to a picture, which is a plain object.
+//   - drawing.js and drawing.css render a picture as SVG and describe it for screen readers.
+//   - main.js, theme.css and story.css display the step in the URL.
 //
-// static/index.html contains the first step, so that it appears before any script has loaded. After a change to that step
-// or to the drawing, write it anew. With SEEDS=20, the test tries more seeds.
+// The first step is prerendered in static/index.html, so that it appears before any script loads. Regenerate it after
+// changing that step or the drawing (add SEEDS=20 to test more seeds):
 //
 //	go run ./cmd/site DIR
 //	SITE=DIR UPDATE=1 node --test scripts/e2e/testdata/story.test.mjs
 //
-// The scripts of write.html, which attacks a learner's merge, are in static/write. They do not use the program.
+// # Write your own merge (static/write)
 //
-//   - tasks.js has the tasks, each with wrong code and an answer.
-//   - attack.js begins an attack. On the replicas of replicas.js, search.js tries all short stories, and stories.js some long ones.
-//   - tell.js tells the first story that fails, and laws.js finds the law that its merge breaks.
-//   - code.js runs the learner's functions, and explains why it cannot.
-//   - main.js and worker.js run the attack in a web worker, and report.js and film.js show its result.
+// write.html searches for a counterexample to a learner's CRDT. It doesn't use the program.
+//
+//   - tasks.js lists the tasks, each with broken starter code and a solution.
+//   - attack.js drives the search. On replicas.js, search.js tries every short sequence and stories.js some long ones.
+//   - tell.js narrates the first counterexample, and laws.js identifies the law that the merge breaks.
+//   - code.js runs the learner's functions and explains their errors.
+//   - main.js and worker.js run the search in a web worker; report.js and film.js show the result.
 package main
 
 import (
@@ -60,7 +62,7 @@ import (
 	"parking/repl/settings"
 )
 
-// defaultAddress is where the command serves the site. If the port is in use, it takes the next free one.
+// defaultAddress is tried first. If its port is taken, the next free one is used.
 const defaultAddress = "127.0.0.1:4400"
 
 func main() {
@@ -87,7 +89,7 @@ func main() {
 	}
 }
 
-// buildAndServe builds the site in a temporary directory, and serves it until ctx ends.
+// buildAndServe serves a temporary build of the site until ctx is done.
 func buildAndServe(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "parking-site-")
 	if err != nil {

@@ -12,11 +12,9 @@ import (
 	"parking/repl/lab/slides"
 )
 
-// styleLink matches the beginning of the live page's link to a style sheet.
 var styleLink = regexp.MustCompile(`rel="stylesheet" href="`)
 
-// addPages adds the page for free play, and a page for each lesson. Each of them is the live page, with the elements of tab.html
-// in place of its script.
+// addPages generates play.html and one page per lesson. Each is the live page with its script tag replaced by tab.html.
 func (s site) addPages() error {
 	live := styleLink.ReplaceAllString(string(s["page/index.html"]), "${0}page/")
 	live = strings.Replace(live, `<script type="module" src="main.js"></script>`, `{{template "tab.html" .}}`, 1)

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Parts of the binary format of WebAssembly: https://webassembly.github.io/spec/core/binary/modules.html
+// See the WebAssembly binary format: https://webassembly.github.io/spec/core/binary/modules.html
 const (
 	wasmHeaderSize = 8
 	dataSection    = 11
@@ -16,8 +16,8 @@ const (
 
 var errWasm = errors.New("unrecognised WebAssembly from the compiler; use the Go version listed in go.mod")
 
-// mergeDataSegments returns the same program with one data segment. Go's linker leaves out each run of zeros, which gives
-// 100,000 segments. gzip packs the zeros far better than the addresses of these segments: it saves 200 kB.
+// mergeDataSegments rewrites program to use a single data segment, which saves 200 kB after gzip. Go's linker omits runs
+// of zeros by emitting 100,000 segments, but the zeros compress far better than the segments' addresses.
 func mergeDataSegments(program []byte) ([]byte, error) {
 	for rest := program[wasmHeaderSize:]; len(rest) > 0; {
 		content, after, ok := cutVector(rest[1:])
@@ -37,9 +37,9 @@ func mergeDataSegments(program []byte) ([]byte, error) {
 	return nil, errWasm
 }
 
-// initialMemory returns the memory that the segments of a data section fill.
+// initialMemory returns the memory image that a data section describes.
 func initialMemory(section []byte) (memory []byte, err error) {
-	_, n := binary.Uvarint(section) // the number of segments
+	_, n := binary.Uvarint(section) // skip the segment count
 	for rest := section[n:]; len(rest) > 0; {
 		if len(rest) < 2 || rest[0] != 0 || rest[1] != opI32Const {
 			return nil, errWasm
@@ -59,7 +59,7 @@ func initialMemory(section []byte) (memory []byte, err error) {
 	return memory, nil
 }
 
-// cutVector splits b behind the bytes whose number stands at its beginning.
+// cutVector splits a length-prefixed byte vector off the front of b.
 func cutVector(b []byte) (content, after []byte, ok bool) {
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {
