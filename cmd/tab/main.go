@@ -1,10 +1,10 @@
 //go:build js
 
-// Post-quantum key exchange would double the time of each handshake, and no message leaves the tab.
+// Post-quantum key exchange would double the cost of a handshake, and no traffic leaves the tab.
 //go:debug tlsmlkem=0
 
-// Command tab is the program that the web site runs in a browser tab: see package repl/lab/tab. cmd/site builds it
-// for WebAssembly, and cmd/site/static/run.js starts it.
+// Command tab exposes [parking/repl/lab/tab] to the site's JavaScript. cmd/site compiles it to WebAssembly, and
+// cmd/site/static/run.js starts it.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 )
 
 func main() {
-	time.Local = time.UTC // the same link must give the same answers in each time zone
+	time.Local = time.UTC // a shared link must replay identically in every time zone
 	page := js.Global().Get("parkingPage")
 	var setup tab.Setup
 	if err := json.Unmarshal([]byte(page.Get("setup").String()), &setup); err != nil {
