@@ -1,9 +1,9 @@
-// Package course contains the pages of the course that parking learn plays. Each page is a lesson with a session in it.
+// Package course embeds the lessons for "parking learn". Each is a Markdown page that contains a runnable session.
 package course
 
 import "embed"
 
-// Pages has the page of each lesson.
+// Pages holds one file per lesson.
 //
 //go:embed [0-9]*.md
 var Pages embed.FS
