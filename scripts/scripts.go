@@ -1,5 +1,4 @@
-// Package scripts contains the scripted sessions that parking demo plays by name. Package repl/lab/session describes
-// their language.
+// Package scripts embeds the built-in sessions for "parking demo". See [parking/repl/lab/session] for their syntax.
 package scripts
 
 import (
@@ -8,13 +7,13 @@ import (
 	"strings"
 )
 
-// Ext is the file name extension of sessions.
+// Ext is the extension of session files.
 const Ext = ".park"
 
 //go:embed *.park
 var files embed.FS
 
-// Names returns the names of all sessions in alphabetical order. A name is the file name without Ext.
+// Names lists the built-in sessions alphabetically, without [Ext].
 func Names() []string {
 	names, _ := fs.Glob(files, "*"+Ext) // fails only if the pattern is malformed
 	for i, name := range names {
@@ -23,5 +22,5 @@ func Names() []string {
 	return names
 }
 
-// Open opens the session with this name. If it does not exist, the error wraps fs.ErrNotExist.
+// Open opens the named session. If there is none, the error wraps [fs.ErrNotExist].
 func Open(name string) (fs.File, error) { return files.Open(name + Ext) }

@@ -1,9 +1,9 @@
-// Package e2e tests the program from end to end. Its tests build parking, and run it as real processes: with scripted
-// sessions, in terminals, beside a browser, in network namespaces and in containers. Most of them need the build tag long.
+// Package e2e holds the end-to-end tests. They build parking and run real processes: from scripted sessions, in
+// terminals, with a browser, in network namespaces and in containers. Most need the long build tag.
 //
 // # Long runs of the random tests
 //
-// With the tag long, each of these tests runs at least one round, with a new seed.
+// With the long tag, each of these runs at least one round with a fresh seed. To run more:
 //
 //	go test -tags long ./scripts/e2e -run '^TestRandomConsensus$' -v -rounds 100
 //	go test -tags long ./scripts/e2e -run '^TestRandomCrashes$' -v -rounds 50
@@ -11,7 +11,10 @@
 //	go test ./scripts/e2e -run '^TestRandomStoriesOfProcesses$' -v -story-rounds 20 -parallel 8
 //	go test ./scripts/e2e -run '^TestRandomPauses$' -pause-rounds 50
 //
-// TestRandomConsensus checks that all answers under raft are linearizable. TestRandomCrashes kills any number of nodes
-// with --data at once, under both ledgers, and asks for a verdict. TestRandomStories plays the story of a random session, and
-// compares the vehicles at each node. TestRandomPauses compares the list of faults with the states of the processes.
+// What they check:
+//
+//   - TestRandomConsensus: Raft is linearizable.
+//   - TestRandomCrashes: with --data, the verdict holds under both ledgers, however many nodes are killed at once.
+//   - TestRandomStories: replaying a random session's story leaves each node with the same vehicles.
+//   - TestRandomPauses: the listed faults match the processes' actual states.
 package e2e

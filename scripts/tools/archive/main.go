@@ -1,8 +1,7 @@
-// Command archive writes the pages and examples of a release archive into the directory archive, and removes what was there.
-// Run it in the root of a clone. .goreleaser.yaml adds the program, the site, the completions and the licences.
+// Command archive stages a release's documentation and examples in ./archive, replacing its contents. Run it from the
+// repository root. .goreleaser.yaml adds the binary, site, completions and licences.
 //
-// The user of an archive has no source. So its README begins with intro.md, and a link to a file that the archive lacks
-// becomes plain text.
+// A release ships without source, so its README opens with intro.md instead, and links to omitted files become plain text.
 package main
 
 import (
@@ -17,8 +16,8 @@ import (
 	"strings"
 )
 
-// patterns match the files and directories that the archive takes from the source. The pages for contributors
-// (CONTRIBUTING.md and docs/development) are left out on purpose.
+// patterns selects the files and directories to ship. The contributor pages (CONTRIBUTING.md and docs/development) are
+// omitted on purpose.
 var patterns = []string{
 	"README.md", "CHANGELOG.md", "SECURITY.md",
 	"docs/*.md", "docs/*.svg", "docs/page-*.png", "docs/course/*.md",
@@ -55,7 +54,7 @@ func write(dir string) error {
 	return nil
 }
 
-// collect returns the content of each file of the archive, by its path.
+// collect returns the archive's files, keyed by path.
 func collect(source fs.FS) (map[string]string, error) {
 	files := make(map[string]string)
 	add := func(name string, d fs.DirEntry, err error) error {
@@ -90,7 +89,7 @@ func collect(source fs.FS) (map[string]string, error) {
 	return files, nil
 }
 
-// firstPage replaces the beginning of the README by the intro, and leaves out its section about the code.
+// firstPage adapts the README for a release: intro replaces its opening, and the section on the code is dropped.
 func firstPage(readme string) (string, error) {
 	before, rest, hasCode := strings.Cut(readme, "\n## Read it\n")
 	start := strings.Index(before, "## Three terminals\n")
@@ -101,9 +100,9 @@ func firstPage(readme string) (string, error) {
 	return intro + before[start:] + rest[next:], nil
 }
 
-var link = regexp.MustCompile(`\[([^\[\]]+)\]\(([^()#:\s]+)(?:#[^()\s]*)?\)`) // to another file: its text and its path
+var link = regexp.MustCompile(`\[([^\[\]]+)\]\(([^()#:\s]+)(?:#[^()\s]*)?\)`) // a relative link; captures text and path
 
-// withoutDeadLinks returns a page in which each link to a missing file or directory is plain text.
+// withoutDeadLinks returns files[page], with links to anything missing from files reduced to their text.
 func withoutDeadLinks(page string, files map[string]string) string {
 	return link.ReplaceAllStringFunc(files[page], func(whole string) string {
 		parts := link.FindStringSubmatch(whole)
