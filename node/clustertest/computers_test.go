@@ -134,8 +134,8 @@ func (s *sim) running() []*testNode {
 	return slices.DeleteFunc(s.living(), func(n *testNode) bool { return n.isEnding.Load() })
 }
 
-// ended returns the nodes whose latest process the test has told to end.
-func (s *sim) ended() []*slot {
+// stopped returns the nodes whose latest process the test has told to end.
+func (s *sim) stopped() []*slot {
 	return slices.DeleteFunc(slices.Clone(s.slots), func(x *slot) bool { return x.node == nil || !x.node.isEnding.Load() })
 }
 

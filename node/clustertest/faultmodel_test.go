@@ -43,7 +43,7 @@ func (m *faultModel) awake() []string {
 }
 
 func (m *faultModel) inject(links map[fault.Link]fault.Effect, isKept bool, unplugged string) {
-	m.spread()
+	m.propagate()
 	f := &modelFault{links: maps.Clone(links), isKept: isKept, missedBy: make(map[*modelNode]bool)}
 	for name, n := range m.nodes {
 		f.missedBy[n] = n.pause != "" || name == unplugged
@@ -51,7 +51,7 @@ func (m *faultModel) inject(links map[fault.Link]fault.Effect, isKept bool, unpl
 	m.faults = append(m.faults, f)
 }
 
-func (f *modelFault) ends() (names []string) {
+func (f *modelFault) endpoints() (names []string) {
 	for l := range f.links {
 		names = append(names, l.From, l.To)
 	}
@@ -72,7 +72,7 @@ func (m *faultModel) leaveOrRestart(name string) {
 
 func (m *faultModel) healSelected(which node.Selection) {
 	isSelected := func(name string) bool { return which.All || slices.Contains(which.Nodes, name) }
-	m.spread()
+	m.propagate()
 	m.heal(func(_ *modelFault, l fault.Link) bool {
 		return isSelected(l.From) || isSelected(l.To) || slices.Contains(which.Links, l)
 	})
@@ -123,8 +123,8 @@ func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	return e, isEnforced
 }
 
-// spread lets the entries travel over all links that no node cuts. A paused process gets them, too, in its sockets.
-func (m *faultModel) spread() {
+// propagate lets the entries travel over all links that no node cuts. A paused process gets them, too, in its sockets.
+func (m *faultModel) propagate() {
 	for range m.nodes {
 		for from, a := range m.nodes {
 			for to, b := range m.nodes {
@@ -146,8 +146,8 @@ func (m *faultModel) list() (all []string) {
 		}
 	}
 	for _, f := range m.faults {
-		if f.isKept || slices.ContainsFunc(f.ends(), func(name string) bool { return m.nodes[name] != nil }) {
-			on := slices.DeleteFunc(f.ends(), func(name string) bool { return !slices.Contains(m.awake(), name) })
+		if f.isKept || slices.ContainsFunc(f.endpoints(), func(name string) bool { return m.nodes[name] != nil }) {
+			on := slices.DeleteFunc(f.endpoints(), func(name string) bool { return !slices.Contains(m.awake(), name) })
 			all = append(all, fmt.Sprint(f.links, " on ", on))
 		}
 	}

@@ -46,7 +46,7 @@ func (s *sim) sleep(d time.Duration) {
 	if time.Sleep(d); d < catchUpTime || s.pace != stepwise {
 		return
 	}
-	s.faults.spread()
+	s.faults.propagate()
 	s.faults.isCatchingUp = false
 	for _, f := range s.faults.faults {
 		maps.DeleteFunc(f.missedBy, func(n *modelNode, _ bool) bool { return n.pause == "" })
@@ -82,15 +82,15 @@ func (p *probes) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A crossing is what a link has done to one packet and to one call.
-type crossing struct {
+// A probeResult is what a link has done to one packet and to one call.
+type probeResult struct {
 	copies     int
 	delay      time.Duration // in whole milliseconds
 	isAnswered bool
 }
 
 // measure sends a packet and a call from one node to another, as its core does. It waits for both for the given time.
-func (p *probes) measure(from, to *testNode, patience time.Duration) (c crossing) {
+func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeResult) {
 	p.mu.Lock()
 	p.count++
 	label := fmt.Sprint("probe-", p.count)
@@ -107,7 +107,7 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c crossing
 	<-ctx.Done()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c = crossing{copies: len(p.arrived[label]), isAnswered: err == nil}
+	c = probeResult{copies: len(p.arrived[label]), isAnswered: err == nil}
 	if c.copies > 0 {
 		c.delay = p.arrived[label][0].Sub(sent).Truncate(time.Millisecond)
 	}
@@ -124,9 +124,9 @@ func (s *sim) checkLinks() {
 			back, isCutBack := s.faults.effect(fault.Link{From: to, To: from})
 			latency := s.net.Latency(s.get(from).Addr(), s.get(to).Addr())
 			roundTrip := there.Delay + back.Delay + 2*latency
-			want := crossing{copies: 1 + int(there.Dup), delay: there.Delay + latency, isAnswered: !there.Cut && !back.Cut}
+			want := probeResult{copies: 1 + int(there.Dup), delay: there.Delay + latency, isAnswered: !there.Cut && !back.Cut}
 			if there.Cut {
-				want = crossing{}
+				want = probeResult{}
 			}
 			all.Go(func() {
 				got := s.probes.measure(s.get(from), s.get(to), 10*time.Millisecond+3*roundTrip)
@@ -151,8 +151,8 @@ func (s *sim) someAwake() []string {
 // checkMarkers enters a marker at each awake node under crdt, and checks the node's clock by the time of that entry. No
 // node may have a marker that would have had to cross a cut.
 func (s *sim) checkMarkers() {
-	s.faults.spread()
-	defer s.faults.spread()
+	s.faults.propagate()
+	defer s.faults.propagate()
 	for _, n := range s.running() {
 		model := s.faults.nodes[n.Name()]
 		for p := range n.EntryDots() {

@@ -118,7 +118,7 @@ func (s *sim) cutLinks(at string) {
 	s.link(at, pick(s.rand, fault.Effect{Cut: true}, fault.Effect{Drop: 1}))
 }
 
-func (s *sim) disturbLinks(at string) {
+func (s *sim) degradeLinks(at string) {
 	e := pick(s.rand, []fault.Effect{{Dup: 1}, {Delay: 7 * time.Millisecond}, {Delay: maxDelay}, {Delay: maxDelay}}...)
 	if s.pace == overlapping { // no probe measures these links, so they may be random
 		e.Drop, e.Dup = pick(s.rand, 0, 0.05+s.rand.Float64()/2), pick(s.rand, 0, s.rand.Float64()/2)
@@ -181,7 +181,7 @@ func (s *sim) pause(at string) {
 	switch {
 	case s.pace == overlapping:
 		span = time.Millisecond + s.upTo(6*time.Second)
-		s.hideFault(name+" is paused", span, func() { host.Freeze(false) })
+		s.trackHiddenFault(name+" is paused", span, func() { host.Freeze(false) })
 		if s.rand.IntN(2) == 0 {
 			host.Freeze(true)
 			return
@@ -245,7 +245,7 @@ func (s *sim) unplug(string) {
 		s.net.Cut(a, b)
 		pairs = append(pairs, [2]*simnet.Host{a, b})
 	})
-	s.hideFault(fmt.Sprint(names[:count], " have no network"), s.upTo(6*time.Second), func() {
+	s.trackHiddenFault(fmt.Sprint(names[:count], " have no network"), s.upTo(6*time.Second), func() {
 		for _, p := range pairs {
 			s.net.Heal(p[0], p[1])
 		}
@@ -256,11 +256,11 @@ func (s *sim) unplug(string) {
 func (s *sim) congest(string) {
 	delay := time.Millisecond + s.upTo(maxDelay)
 	s.net.SetDelay(delay)
-	s.hideFault(fmt.Sprint("messages take ", delay), s.upTo(15*time.Second), func() { s.net.SetDelay(200 * time.Microsecond) })
+	s.trackHiddenFault(fmt.Sprint("messages take ", delay), s.upTo(15*time.Second), func() { s.net.SetDelay(200 * time.Microsecond) })
 }
 
-// hideFault records a fault of which the nodes cannot know, and calls end after a while.
-func (s *sim) hideFault(what string, span time.Duration, end func()) {
+// trackHiddenFault records a fault of which the nodes cannot know, and calls end after a while.
+func (s *sim) trackHiddenFault(what string, span time.Duration, end func()) {
 	recordEnd := s.recordFault(fmt.Sprint(what, " for ", span))
 	s.pending.Go(func() {
 		time.Sleep(span)

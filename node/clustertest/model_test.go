@@ -15,9 +15,9 @@ func sameDots(a, b []crdt.Dot) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(d crdt.Dot) bool { return !slices.Contains(b, d) })
 }
 
-// model is a simple model of the lot. It knows what was in the lot when all nodes last agreed, and
+// crdtModel is a simple model of the lot. It knows what was in the lot when all nodes last agreed, and
 // the answers that users got since then. It uses nothing but what a user could read at a node.
-type model struct {
+type crdtModel struct {
 	mu            sync.Mutex
 	requests      []*request
 	agreedLot     map[lot.Plate][]crdt.Dot // what was in the lot when all nodes last agreed
@@ -29,28 +29,28 @@ type model struct {
 	departed      map[crdt.Dot]bool        // entries that have left the lot
 
 	spaces, gates []int // possible values: the last agreed one, and each one set since then
-	wrong         []string
+	violations    []string
 }
 
-func newModel() *model {
-	return &model{
+func newCRDTModel() *crdtModel {
+	return &crdtModel{
 		agreedLot: make(map[lot.Plate][]crdt.Dot), lost: make(map[crdt.Dot]bool), departed: make(map[crdt.Dot]bool),
 		spaces: []int{100}, gates: []int{4},
 	}
 }
 
-func (m *model) failf(format string, args ...any) {
-	m.wrong = append(m.wrong, fmt.Sprintf(format, args...))
+func (m *crdtModel) failf(format string, args ...any) {
+	m.violations = append(m.violations, fmt.Sprintf(format, args...))
 }
 
-func (m *model) addRequest(x *request) {
+func (m *crdtModel) addRequest(x *request) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.requests = append(m.requests, x)
 }
 
 // checkAnswer compares the answer to x with the changes that the answering node shows. The caller holds m.mu.
-func (m *model) checkAnswer(x *request) {
+func (m *crdtModel) checkAnswer(x *request) {
 	if !x.answered {
 		return
 	}
@@ -109,7 +109,7 @@ func (m *model) checkAnswer(x *request) {
 
 // checkAcks checks that the node and at least x.acks others have the change that x wrote. had is
 // the number of nodes that have it. The caller holds m.mu.
-func (m *model) checkAcks(x *request, had int) {
+func (m *crdtModel) checkAcks(x *request, had int) {
 	mayBeOthers := m.shortLogs && !x.exclusive // the log has dropped the change of x, and shows that of a later request
 	if len(x.dots) > 0 && had <= x.acks && !mayBeOthers {
 		m.failf("accepted, but only %d nodes have it: %v", had, x)
@@ -117,12 +117,12 @@ func (m *model) checkAcks(x *request, had int) {
 }
 
 // otherEntry reports whether a request other than x may have recorded an entry of the same plate.
-func (m *model) otherEntry(x *request) bool {
+func (m *crdtModel) otherEntry(x *request) bool {
 	return len(m.agreedLot[x.plate]) > 0 || slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && !o.out })
 }
 
 // concurrentExit reports whether a user requested an exit of x's plate before x was answered.
-func (m *model) concurrentExit(x *request) bool {
+func (m *crdtModel) concurrentExit(x *request) bool {
 	return slices.ContainsFunc(m.requests, func(o *request) bool {
 		return o.plate == x.plate && o.out && (o.end.IsZero() || !o.end.Before(x.begin))
 	})
@@ -130,14 +130,14 @@ func (m *model) concurrentExit(x *request) bool {
 
 // inEveryLot reports whether x's plate was in the lot when all nodes agreed, and no other request
 // has asked for its exit since then.
-func (m *model) inEveryLot(x *request) bool {
+func (m *crdtModel) inEveryLot(x *request) bool {
 	return !m.startedApart.Load() && len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
 		!slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 
 // recordLosses records the changes that are lost because n has ended and none of the remaining
 // nodes has them.
-func (m *model) recordLosses(n *testNode, stay []*testNode) {
+func (m *crdtModel) recordLosses(n *testNode, stay []*testNode) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	versions := make([]crdt.Version, len(stay))
@@ -168,7 +168,7 @@ func (m *model) recordLosses(n *testNode, stay []*testNode) {
 
 // checkAgreed checks the state that all nodes agree on, and returns the errors since the last call.
 // The model then continues from that state.
-func (m *model) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (wrong []string) {
+func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (wrong []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	by := make(map[lot.Plate][]*request)
@@ -250,12 +250,12 @@ func (m *model) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spa
 	m.requests = slices.DeleteFunc(m.requests, func(x *request) bool { return x.accepted() || x.refused() })
 	m.agreedLot, m.agreedVersion, m.lost, m.lostExits = now, seen, make(map[crdt.Dot]bool), false
 	m.spaces, m.gates = []int{spaces.Total}, []int{gates}
-	wrong, m.wrong = m.wrong, nil
+	wrong, m.violations = m.violations, nil
 	return wrong
 }
 
 // addSetting records a value that a user has set, and that may now be in force.
-func (m *model) addSetting(spaces bool, v int) {
+func (m *crdtModel) addSetting(spaces bool, v int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if spaces {

@@ -10,11 +10,11 @@ import (
 	"parking/node/member"
 )
 
-// stallTime is how long a rolling restart waits for a node before it gives up.
-const stallTime = 15 * time.Second
+// stallTimeout is how long a rolling restart waits for a node before it gives up.
+const stallTimeout = 15 * time.Second
 
-// leaveInOrder is the end of a process that leaves while no fault is in force, and all nodes see each other.
-const leaveInOrder = "leave, without a fault"
+// cleanLeave is the end of a process that leaves while no fault is in force, and all nodes see each other.
+const cleanLeave = "leave, without a fault"
 
 func (s *sim) join(string) {
 	if x := s.slots[s.size]; x.node == nil {
@@ -23,7 +23,7 @@ func (s *sim) join(string) {
 }
 
 func (s *sim) restart(string) {
-	if ended := s.ended(); len(ended) > 0 {
+	if ended := s.stopped(); len(ended) > 0 {
 		s.start(pick(s.rand, ended...))
 	}
 }
@@ -52,8 +52,8 @@ func (s *sim) start(x *slot) {
 	s.checkJoin(x.node)
 }
 
-// ending returns a step that ends one node, some nodes, or one side of the latest fault. Most of them start again.
-func (s *sim) ending(end func(at string, x *slot)) func(string) {
+// stopStep returns a step that ends one node, some nodes, or one side of the latest fault. Most of them start again.
+func (s *sim) stopStep(end func(at string, x *slot)) func(string) {
 	return func(at string) {
 		s.catchUp()
 		names := s.shuffled()
@@ -66,7 +66,7 @@ func (s *sim) ending(end func(at string, x *slot)) func(string) {
 		}
 		var ended []*slot
 		for _, name := range victims {
-			if s.faults.nodes[name] != nil && s.mayEnd(at, name) {
+			if s.faults.nodes[name] != nil && s.mayStop(at, name) {
 				end(at, s.slot(name))
 				ended = append(ended, s.slot(name))
 			}
@@ -80,8 +80,8 @@ func (s *sim) ending(end func(at string, x *slot)) func(string) {
 	}
 }
 
-// mayEnd reports whether the world lets a node end now.
-func (s *sim) mayEnd(at, name string) bool {
+// mayStop reports whether the world lets a node end now.
+func (s *sim) mayStop(at, name string) bool {
 	switch {
 	case s.pace == calm: // a voter with a disk keeps its vote when it leaves
 		return len(s.running()) >= 3 && (!s.isRaft() || every(s.get(at).Status().Group.Voters, func(voter string) bool {
@@ -92,7 +92,7 @@ func (s *sim) mayEnd(at, name string) bool {
 	case !s.isRaft() || s.disk != "none":
 		return true
 	}
-	if s.isGroupWhole() && len(s.ended()) == 0 {
+	if s.isGroupHealthy() && len(s.stopped()) == 0 {
 		s.lostLogs = 0
 	}
 	if s.lostLogs < (wantedVoters(s.size)-1)/2 {
@@ -104,16 +104,16 @@ func (s *sim) mayEnd(at, name string) bool {
 	return s.has[logLosses]
 }
 
-// noteEnd tells the models that a process ends.
-func (s *sim) noteEnd(x *slot, how string) {
+// noteExit tells the models that a process ends.
+func (s *sim) noteExit(x *slot, how string) {
 	s.logf("%s ends: %s", x.name, how)
 	n := x.node
 	n.isEnding.Store(true)
-	s.faults.spread()
+	s.faults.propagate()
 	delete(s.faults.nodes, x.name)
 	s.lostLogs++
 	s.updateDNS()
-	if s.exited = append(s.exited, n); s.computers != oneComputer && how != leaveInOrder {
+	if s.exited = append(s.exited, n); s.computers != oneComputer && how != cleanLeave {
 		s.note(historyGone)
 	}
 	if s.isRaft() && s.pace != calm {
@@ -131,7 +131,7 @@ func (s *sim) noteEnd(x *slot, how string) {
 // crash ends a process without warning. Its goroutines go on for a while, but reach neither the network, nor the disk,
 // nor the histories, nor the models.
 func (s *sim) crash(x *slot, how string) {
-	s.noteEnd(x, how)
+	s.noteExit(x, how)
 	synctest.Wait() // the node writes its latest records
 	x.histories.MarkKilled(x.node.Self, x.node.History())
 	x.disk = x.disk.AfterKill()
@@ -173,9 +173,9 @@ func (s *sim) leave(at string, x *slot) {
 	// The histories never learn that a computer of the simulation has woken, so any hidden fault may still be in force.
 	if s.pace != overlapping && !s.is(hiddenFault) && len(s.faults.faults) == 0 && len(s.faults.awake()) == len(s.faults.nodes) &&
 		!s.faults.isCatchingUp && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
-		how = leaveInOrder
+		how = cleanLeave
 	}
-	s.noteEnd(x, how)
+	s.noteExit(x, how)
 	n, mayLose := x.node, s.pace != calm && s.disk == "none"
 	s.do(func() {
 		wasAlone, confirmed := !n.hasPeers(), s.confirmations(n)
@@ -201,14 +201,14 @@ func (n *testNode) hasPeers() bool {
 func (s *sim) hang(at string) {
 	span := s.upTo(15 * time.Second)
 	s.slot(at).hangsUntil.Store(time.Now().Add(span).UnixNano())
-	s.hideFault("the syncs of "+at+" hang", span, func() {})
+	s.trackHiddenFault("the syncs of "+at+" hang", span, func() {})
 }
 
-// noticeEnds restarts the nodes that have ended by themselves.
-func (s *sim) noticeEnds() {
+// restartExited restarts the nodes that have ended by themselves.
+func (s *sim) restartExited() {
 	for _, n := range s.running() {
 		if x := s.slot(n.Name()); n.Err() != nil {
-			s.noteEnd(x, n.Err().Error())
+			s.noteExit(x, n.Err().Error())
 			s.checkExit(n)
 			x.disk = x.disk.AfterPowerCut(s.rand)
 			s.start(x)
@@ -224,15 +224,15 @@ func (s *sim) checkExit(n *testNode) {
 	}
 }
 
-// restartInTurn is a rolling restart that waits for /readyz. It may stall.
-func (s *sim) restartInTurn(string) {
+// rollingRestart is a rolling restart that waits for /readyz. It may stall.
+func (s *sim) rollingRestart(string) {
 	s.pending.Wait()
 	s.catchUp()
-	for _, x := range s.ended() {
+	for _, x := range s.stopped() {
 		s.start(x)
 	}
 	names := s.shuffled()
-	if len(s.ended()) > 0 || len(s.faults.awake()) < len(names) || s.isRaft() && len(names) < 3 || s.mayLackLot() ||
+	if len(s.stopped()) > 0 || len(s.faults.awake()) < len(names) || s.isRaft() && len(names) < 3 || s.mayLackLot() ||
 		!s.within(5*time.Second, func() bool { return every(s.running(), isReplaceable) }) {
 		return
 	}
@@ -243,7 +243,7 @@ func (s *sim) restartInTurn(string) {
 		s.catchUp()
 		s.leave(name, x)
 		s.start(x)
-		if !s.within(stallTime, func() bool { return isReplaceable(x.node) }) {
+		if !s.within(stallTimeout, func() bool { return isReplaceable(x.node) }) {
 			s.logf("the rolling restart stalls")
 			return
 		}

@@ -17,16 +17,16 @@ import (
 // There are more plates than spaces, so that the lot is often full.
 const raftPlates, raftSpaces = 12, 8
 
-// answers has the requests of all users with their answers. Instead of times, the requests have numbers in the order of
+// raftHistory has the requests of all users with their answers. Instead of times, the requests have numbers in the order of
 // events, because several events can happen at the same virtual time.
-type answers struct {
+type raftHistory struct {
 	clock atomic.Int64
 	mu    sync.Mutex
 	all   []porcupine.Operation
 }
 
 // begin records the beginning of a request. The caller calls end with the answer.
-func (h *answers) begin(plate lot.Plate, out bool) (end func(answer lot.Code)) {
+func (h *raftHistory) begin(plate lot.Plate, out bool) (end func(answer lot.Code)) {
 	o := porcupine.Operation{Call: h.clock.Add(1)}
 	return func(answer lot.Code) {
 		switch answer {
@@ -81,7 +81,7 @@ var raftModel = porcupine.Model{
 }
 
 // check returns the plates whose answers contradict each other.
-func (h *answers) check() (wrong []string) {
+func (h *raftHistory) check() (wrong []string) {
 	byPlate := make(map[lot.Plate][]porcupine.Operation)
 	for _, o := range h.all {
 		p := o.Input.(raftRequest).plate
@@ -95,25 +95,27 @@ func (h *answers) check() (wrong []string) {
 	return wrong
 }
 
-// replays checks each step of each replica. All of them must make the same changes in the same order.
-type replays struct {
-	mu      sync.Mutex
-	digests map[lot.ChangeID][16]byte // after each change, the digest of the first replica that made it
-	wrong   []string
+// applyChecker checks each step of each replica. All of them must make the same changes in the same order.
+type applyChecker struct {
+	mu         sync.Mutex
+	digests    map[lot.ChangeID][16]byte // after each change, the digest of the first replica that made it
+	violations []string
 }
 
-func (r *replays) errors() []string {
+func (r *applyChecker) errors() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.wrong
+	return r.violations
 }
 
 // check checks one step of a replica, and reports whether it opens another lot. owners belongs to that replica, and has
 // the process with the latest claim to each gate since the last snapshot.
-func (r *replays) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
+func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	fail := func(format string, args ...any) { r.wrong = append(r.wrong, name+": "+fmt.Sprintf(format, args...)) }
+	fail := func(format string, args ...any) {
+		r.violations = append(r.violations, name+": "+fmt.Sprintf(format, args...))
+	}
 	if a.Whole {
 		clear(owners)
 		return false

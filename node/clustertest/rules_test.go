@@ -58,7 +58,7 @@ func (s *sim) observe(n *testNode) {
 		if n.hasListed.Store(e.Host.Node, true); e.Status == string(member.Alive) {
 			s.met.Store([2]lot.Host{n.Self, e.Host}, true)
 		}
-		if s.pace == calm && e.Transition == event.Lost && !n.isEnding.Load() && !s.hasEnded.Load() {
+		if s.pace == calm && e.Transition == event.Lost && !n.isEnding.Load() && !s.isTearingDown.Load() {
 			s.failf("calm", "%s calls %s dead: %s", n.Name(), e.Host.Node, e.Reason)
 		}
 	})
@@ -67,7 +67,7 @@ func (s *sim) observe(n *testNode) {
 	})
 	owners := make(map[lot.GateID]lot.Host)
 	n.Bus.Applied.Attach(func(a event.Applied) {
-		if s.isRaft() && !s.isDead(n) && s.replays.check(n.Name(), owners, a) {
+		if s.isRaft() && !s.isDead(n) && s.applied.check(n.Name(), owners, a) {
 			s.note(twoLots)
 		}
 	})
@@ -75,7 +75,7 @@ func (s *sim) observe(n *testNode) {
 	event.On[news.GroupChanged](n.Bus).Attach(func(g news.GroupChanged) {
 		// Only a founder gets from no term to the first one; all others hear of a group after its first election.
 		if term == 0 && (g.Term == 1 || g.Term == 2 && g.Leader == n.Name()) && !s.isDead(n) {
-			s.checkFounder(n)
+			s.checkBootstrap(n)
 		}
 		term = g.Term
 	})
@@ -89,7 +89,7 @@ func (s *sim) checkCalmAnswer(x *request) {
 }
 
 // Under raft, a node founds a group only if it knows of no running node that has the lot.
-func (s *sim) checkFounder(founder *testNode) {
+func (s *sim) checkBootstrap(founder *testNode) {
 	for _, n := range s.running() {
 		m, _ := founder.View.Find(n.Name())
 		if hasResident(n) && m.Host() == n.Self {
@@ -145,15 +145,15 @@ func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 // A node that starts is found. It gets the lot if the others have it, and members can work on all links.
 func (s *sim) checkJoin(n *testNode) {
 	s.checkMissingLot(n)
-	if !s.within(recoveryLimit*2/3, func() bool { return len(n.Members()) > 1 }) {
+	if !s.within(recoveryTimeout*2/3, func() bool { return len(n.Members()) > 1 }) {
 		s.failf("join", "nobody has found %s", n.Name())
 	}
 	worst, others := s.faults.worst(), slices.DeleteFunc(s.running(), func(o *testNode) bool { return o == n })
 	if worst.Cut || worst.Delay > maxDelay || len(s.faults.awake()) < len(s.faults.nodes) || !every(others, hasResident) ||
-		s.isRaft() && (s.mayLackLot() || len(s.ended()) > 0) {
+		s.isRaft() && (s.mayLackLot() || len(s.stopped()) > 0) {
 		return
 	}
-	if !s.within(recoveryLimit, func() bool { return hasResident(n) && n.hasPeers() }) {
+	if !s.within(recoveryTimeout, func() bool { return hasResident(n) && n.hasPeers() }) {
 		s.failf("join", "%s has not got the lot, with a delay of %v", n.Name(), worst.Delay)
 	}
 }
@@ -197,8 +197,8 @@ func (s *sim) checkStep() {
 // After the last heal, all running nodes are one cluster with one lot, in which each gate runs once. Where steps overlap,
 // nodes may know different faults, so a user types heal at each node that still applies one.
 func (s *sim) checkRecovery() {
-	since, limit := time.Now(), recoveryLimit+stableFor
-	if len(s.ended()) > 0 && s.isRaft() && s.disk != "none" {
+	since, limit := time.Now(), recoveryTimeout+stableFor
+	if len(s.stopped()) > 0 && s.isRaft() && s.disk != "none" {
 		limit += time.Minute // the leader waits that long for a voter with a disk, before it gives the vote to a new node
 	}
 	if !s.within(limit, func() bool {
@@ -225,7 +225,7 @@ func (s *sim) isRecovered() bool {
 	if !isOneCluster || s.mayLackLot() {
 		return isOneCluster && every(nodes, func(n *testNode) bool { return n.Life.IsReady() })
 	}
-	if !every(nodes, isReady) || !s.converged() || s.isRaft() && !s.isGroupWhole() {
+	if !every(nodes, isReady) || !s.converged() || s.isRaft() && !s.isGroupHealthy() {
 		return false
 	}
 	_, isEachOnce := s.gatesPerNode()
@@ -239,23 +239,23 @@ func wantedVoters(nodes int) int {
 	return min(nodes, 3)
 }
 
-// isGroupWhole reports whether all running nodes are ready and in one group, in which as many of them vote as should. The
+// isGroupHealthy reports whether all running nodes are ready and in one group, in which as many of them vote as should. The
 // list of voters alone is not enough. It shows a new voter at once, but the dead voter counts until the new one is ready.
-func (s *sim) isGroupWhole() bool {
+func (s *sim) isGroupHealthy() bool {
 	nodes, voters, leaders := s.running(), 0, make(map[string]bool)
 	for _, n := range nodes {
 		if !isReady(n) {
 			return false
 		}
 		g := n.Status().Group
-		if len(s.ended()) == 0 && (len(g.Voters) != wantedVoters(len(nodes)) || len(g.Voters)+len(g.Learners) != len(nodes)) {
+		if len(s.stopped()) == 0 && (len(g.Voters) != wantedVoters(len(nodes)) || len(g.Voters)+len(g.Learners) != len(nodes)) {
 			return false
 		}
 		if leaders[g.Leader] = true; g.IsVoter {
 			voters++
 		}
 	}
-	return (voters == wantedVoters(len(nodes)) || len(s.ended()) > 0) && len(leaders) == 1 && !leaders[""]
+	return (voters == wantedVoters(len(nodes)) || len(s.stopped()) > 0) && len(leaders) == 1 && !leaders[""]
 }
 
 // After a recovery, the lot fits the answers that users got.
@@ -298,7 +298,7 @@ func (s *sim) checkRaft() (wrong []string) {
 		}
 		return wrong
 	}
-	return slices.Concat(wrong, s.replays.errors(), s.answers.check())
+	return slices.Concat(wrong, s.applied.errors(), s.answers.check())
 }
 
 // The verdict, which uses only the histories, finds no broken promise. It is inconclusive only if evidence is missing,

@@ -28,8 +28,8 @@ var (
 
 const (
 	phases, stepsPerPhase = 2, 8
-	// recoveryLimit is the time in which a healed cluster must agree, and stableFor is how long it must keep agreeing.
-	recoveryLimit, stableFor = 30 * time.Second, 2 * time.Second
+	// recoveryTimeout is the time in which a healed cluster must agree, and stableFor is how long it must keep agreeing.
+	recoveryTimeout, stableFor = 30 * time.Second, 2 * time.Second
 )
 
 // Each seed draws a world (world_test.go), and then steps that break it (processsteps_test.go, faultsteps_test.go)
@@ -69,31 +69,31 @@ type sim struct {
 	side        []string       // the nodes at one end of the latest fault
 	hasJustKept bool           // the latest step has injected a fault with --keep
 	entered     int            // the number of plates that only one user enters
-	users       atomic.Int32   // the requests under way
+	inFlight    atomic.Int32   // the requests under way
 	pending     sync.WaitGroup // the steps and requests that have not ended
 
 	// The models.
-	lot      *model // under crdt
-	answers  answers
-	replays  replays
-	faults   faultModel
-	probes   probes
-	lostLogs int          // under raft without disks, the processes that have ended since the group was last whole
-	lastFull atomic.Int64 // when any lot was last full, in Unix nanoseconds
-	facts    sync.Map     // has each fact that has come true
-	exited   []*testNode  // the processes that have ended
-	met      sync.Map     // has the pair of each process and each other one that it has listed
-	reported sync.Map     // for a pair of processes, the latest crdt.Version that the first has heard from the second
-	log      logLines
-	hasEnded atomic.Bool // all nodes leave at once now, which no rule judges
+	lot           *crdtModel // under crdt
+	answers       raftHistory
+	applied       applyChecker
+	faults        faultModel
+	probes        probes
+	lostLogs      int          // under raft without disks, the processes that have ended since the group was last whole
+	lastFull      atomic.Int64 // when any lot was last full, in Unix nanoseconds
+	facts         sync.Map     // has each fact that has come true
+	exited        []*testNode  // the processes that have ended
+	met           sync.Map     // has the pair of each process and each other one that it has listed
+	reported      sync.Map     // for a pair of processes, the latest crdt.Version that the first has heard from the second
+	log           logLines
+	isTearingDown atomic.Bool // all nodes leave at once now, which no rule judges
 }
 
 func newSim(l *lab, w world) *sim {
-	s := &sim{lab: l, world: w, began: time.Now(), lot: newModel()}
+	s := &sim{lab: l, world: w, began: time.Now(), lot: newCRDTModel()}
 	s.lot.shortLogs, s.faults.nodes, s.probes.arrived = w.shortLogs, make(map[string]*modelNode), make(map[string][]time.Time)
 	limit := map[string]time.Duration{"fast": 10 * time.Millisecond, "slow": time.Second}[w.disk]
 	s.syncTime = limit - s.upTo(limit)*3/4
-	s.replays.digests = make(map[lot.ChangeID][16]byte)
+	s.applied.digests = make(map[lot.ChangeID][16]byte)
 	s.addSlots()
 	l.beforeRun = func(n *testNode) {
 		if w.fastPushPull {
@@ -118,14 +118,14 @@ func (s *sim) logf(format string, args ...any) {
 func (s *sim) drawStep() func(at string) {
 	byKind := map[kind][]func(string){
 		joins:     {s.join, s.restart},
-		leaves:    {s.ending(s.leave), s.ending(s.leave)},
-		kills:     {s.ending(s.kill), s.ending(s.kill)},
-		powerCuts: {s.ending(s.cutPower), s.ending(s.cutPower)},
+		leaves:    {s.stopStep(s.leave), s.stopStep(s.leave)},
+		kills:     {s.stopStep(s.kill), s.stopStep(s.kill)},
+		powerCuts: {s.stopStep(s.cutPower), s.stopStep(s.cutPower)},
 		hangs:     {s.hang},
-		rolling:   {s.restartInTurn},
+		rolling:   {s.rollingRestart},
 		pauses:    {s.pause, s.pause, s.resume},
 		cuts:      {s.partition, s.partition, s.cutLinks, s.heal},
-		badLinks:  {s.disturbLinks, s.disturbLinks, s.disturbLinks, s.heal},
+		badLinks:  {s.degradeLinks, s.degradeLinks, s.degradeLinks, s.heal},
 		outages:   {s.unplug, s.congest},
 		clocks:    {s.setClock},
 		gateMoves: {s.moveGates},
@@ -158,8 +158,8 @@ func (s *sim) run() {
 	for phase := range phases {
 		s.lot.startedApart.Store(false)
 		for i := 0; i < stepsPerPhase && !s.t.Failed(); i++ {
-			s.noticeEnds()
-			s.sendUsers()
+			s.restartExited()
+			s.sendRequests()
 			if s.isBusy && i == 0 {
 				s.burst()
 				s.checkBusy()
@@ -223,8 +223,8 @@ func (s *sim) healEverything() {
 			s.sleep(8 * time.Second)
 		}
 	}
-	s.noticeEnds()
-	for _, x := range s.ended() {
+	s.restartExited()
+	for _, x := range s.stopped() {
 		s.start(x)
 	}
 	s.faults.faults = nil
@@ -233,7 +233,7 @@ func (s *sim) healEverything() {
 // report prints the steps and the state of the nodes after a failure.
 func (s *sim) report() {
 	s.pending.Wait()
-	if s.hasEnded.Store(true); !s.t.Failed() {
+	if s.isTearingDown.Store(true); !s.t.Failed() {
 		return
 	}
 	for _, n := range s.running() {

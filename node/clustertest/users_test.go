@@ -11,23 +11,23 @@ import (
 	"parking/node"
 )
 
-// maxUsers limits the requests under way, because the search for an order of their answers is exponential in them.
-const maxUsers = 48
+// maxInFlight limits the requests under way, because the search for an order of their answers is exponential in them.
+const maxInFlight = 48
 
 // resident is a vehicle that enters before the first step, and never leaves.
 const resident = "RESIDENT"
 
 func (s *sim) parkResident() {
 	s.send(&request{node: s.slots[0].node, plate: resident, gate: 1, exclusive: true})
-	if !s.within(recoveryLimit, func() bool { return every(s.running(), hasResident) }) {
+	if !s.within(recoveryTimeout, func() bool { return every(s.running(), hasResident) }) {
 		s.failf("start", "the first vehicle does not reach all nodes")
 	}
 }
 
 func hasResident(n *testNode) bool { return n.has(resident) }
 
-// sendUsers makes users send requests to random nodes, shortly before, during and after the next step.
-func (s *sim) sendUsers() {
+// sendRequests makes users send requests to random nodes, shortly before, during and after the next step.
+func (s *sim) sendRequests() {
 	count, span := pick(s.rand, 5, 10, 30), pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
 	if s.pace == calm || s.isRaft() && s.pace == overlapping {
 		count *= 3
@@ -37,8 +37,8 @@ func (s *sim) sendUsers() {
 		s.pending.Go(func() {
 			time.Sleep(after)
 			nodes := s.running()
-			defer s.users.Add(-1)
-			if s.users.Add(1) > maxUsers || len(nodes) == 0 {
+			defer s.inFlight.Add(-1)
+			if s.inFlight.Add(1) > maxInFlight || len(nodes) == 0 {
 				return
 			}
 			if x.node = nodes[choice%len(nodes)]; isRead {
