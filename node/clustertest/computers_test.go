@@ -31,6 +31,8 @@ type slot struct {
 	hangsUntil atomic.Int64 // until when syncs hang, in Unix nanoseconds
 }
 
+func (x *slot) remainingHang() time.Duration { return time.Until(time.Unix(0, x.hangsUntil.Load())) }
+
 // addSlots gives each node a disk, and each link a latency.
 func (s *sim) addSlots() {
 	var latency [portStride][portStride]time.Duration
@@ -41,7 +43,7 @@ func (s *sim) addSlots() {
 		x := &slot{name: names[i], port: firstPort + i, histories: s.histories}
 		syncTime := s.syncTime / time.Duration(1+s.rand.IntN(2))
 		x.disk = &disk.Memory{BeforeSync: func() error {
-			time.Sleep(max(syncTime, time.Until(time.Unix(0, x.hangsUntil.Load()))))
+			time.Sleep(max(syncTime, x.remainingHang()))
 			return nil
 		}}
 		for j := range i {
@@ -63,16 +65,21 @@ func (s *sim) launch(x *slot) *testNode {
 	x.model = s.faults.start(x.name)
 	if x.node != nil {
 		s.within(time.Minute, func() bool { return len(x.node.done) > 0 && s.isDead(x.node) })
-		time.Sleep(time.Until(time.Unix(0, x.hangsUntil.Load()))) // a node cannot start while its disk hangs
-		x.disk = x.disk.AfterKill()                               // a sync that has stayed behind must not change it
-		if s.computers == pods || s.computers == oneComputer && s.rand.IntN(3) == 0 {
+		time.Sleep(x.remainingHang()) // a node can't start while its disk hangs
+		x.disk = x.disk.AfterKill()   // a sync that has stayed behind must not change it
+		changesAddress := s.computers == pods
+		if s.computers == oneComputer {
+			changesAddress = oneIn(s.rand, 3)
+		}
+		if changesAddress {
 			x.port += portStride
 		}
 		if s.disk != "none" {
 			x.model.mayHave = former.mayHave
 		}
 	}
-	if s.computers == pods || s.computers == classroom && x.node == nil {
+	isNewComputer := s.computers == pods || (s.computers == classroom && x.node == nil)
+	if isNewComputer {
 		x.histories = new(history.Memory)
 	}
 	if s.choosesNames {
@@ -86,13 +93,17 @@ func (s *sim) launch(x *slot) *testNode {
 
 func (s *sim) configureNode(x *slot, c *node.Config) {
 	doomed := make(chan struct{})
-	x.doomed, c.Die = doomed, func() { close(doomed) }
-	c.Profile, c.Gossip, c.History = s.profile, 100*time.Millisecond, bootedArchive{x.histories, fmt.Sprint(x.boots)}
+	x.doomed = doomed
+	c.Die = func() { close(doomed) }
+	c.Profile = s.profile
+	c.Gossip = 100 * time.Millisecond
+	c.History = bootedArchive{x.histories, fmt.Sprint(x.boots)}
 	if s.pace == stepwise {
 		c.Log = slog.New(slog.NewMultiHandler(c.Log.Handler(), slog.NewTextHandler(&s.probes, nil)))
 	}
 	if s.idlesLong {
-		c.Gossip, c.Pull = time.Second, 5*time.Second
+		c.Gossip = time.Second
+		c.Pull = 5 * time.Second
 	}
 	switch s.ledger {
 	case "fanout":
@@ -100,7 +111,8 @@ func (s *sim) configureNode(x *slot, c *node.Config) {
 	case "ack":
 		c.Ack = 1
 	case "raft":
-		c.Ledger, c.Spaces.Value = node.RaftLedger, raftSpaces
+		c.Ledger = node.RaftLedger
+		c.Spaces.Value = raftSpaces
 	}
 	if s.disk != "none" {
 		c.Data = x.disk
@@ -131,12 +143,12 @@ func (s *sim) updateDNS() {
 
 // running returns the processes that the test has not told to end.
 func (s *sim) running() []*testNode {
-	return slices.DeleteFunc(s.living(), func(n *testNode) bool { return n.isEnding.Load() })
+	return filter(s.living(), func(n *testNode) bool { return !n.isEnding.Load() })
 }
 
 // stopped returns the nodes whose latest process the test has told to end.
 func (s *sim) stopped() []*slot {
-	return slices.DeleteFunc(slices.Clone(s.slots), func(x *slot) bool { return x.node == nil || !x.node.isEnding.Load() })
+	return filter(s.slots, func(x *slot) bool { return x.node != nil && x.node.isEnding.Load() })
 }
 
 func (s *sim) slot(name string) *slot {

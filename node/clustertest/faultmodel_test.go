@@ -39,7 +39,15 @@ type modelFault struct {
 
 // awake returns the sorted names of the nodes that take commands.
 func (m *faultModel) awake() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.nodes)), func(name string) bool { return m.nodes[name].pause != "" })
+	names := slices.Sorted(maps.Keys(m.nodes))
+	return filter(names, func(name string) bool { return m.nodes[name].pause == "" })
+}
+
+func (m *faultModel) isAnyPaused() bool { return len(m.awake()) < len(m.nodes) }
+
+// isHealed reports whether no link fault or pause is active, and every node knows it.
+func (m *faultModel) isHealed() bool {
+	return len(m.faults) == 0 && !m.isAnyPaused() && !m.isCatchingUp
 }
 
 func (m *faultModel) inject(links map[fault.Link]fault.Effect, isKept bool, unplugged string) {
@@ -78,7 +86,9 @@ func (m *faultModel) healSelected(which node.Selection) {
 	})
 	for name, n := range m.nodes {
 		if isSelected(name) {
-			if n.clock, n.offset = "", 0; n.pause != asleep {
+			n.clock = ""
+			n.offset = 0
+			if n.pause != asleep {
 				n.pause = ""
 			}
 		}
@@ -96,7 +106,8 @@ func (m *faultModel) leave(name string, n *modelNode) {
 	m.leaveOrRestart(name)
 	for _, other := range m.nodes {
 		if other.pause != "" && other.pauser == n {
-			other.pause, m.isCatchingUp = "", true
+			other.pause = ""
+			m.isCatchingUp = true
 		}
 	}
 }
@@ -106,7 +117,8 @@ func (m *faultModel) worst() (worst fault.Effect) {
 	for _, f := range m.faults {
 		for l := range f.links {
 			e, _ := m.effect(l)
-			worst.Cut, worst.Delay = worst.Cut || e.Cut, max(worst.Delay, e.Delay)
+			worst.Cut = worst.Cut || e.Cut
+			worst.Delay = max(worst.Delay, e.Delay)
 		}
 	}
 	return worst
@@ -116,9 +128,13 @@ func (m *faultModel) worst() (worst fault.Effect) {
 func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	for _, f := range m.faults {
 		own := f.links[l]
-		isCut := own.Cut || own.Drop == 1
-		e.Cut, e.Dup, e.Delay = e.Cut || isCut, max(e.Dup, own.Dup), e.Delay+own.Delay
-		isEnforced = isEnforced || isCut && (!f.missedBy[m.nodes[l.From]] || !f.missedBy[m.nodes[l.To]])
+		e.Dup = max(e.Dup, own.Dup)
+		e.Delay += own.Delay
+		if own.Cut || own.Drop == 1 {
+			e.Cut = true
+			missedByBoth := f.missedBy[m.nodes[l.From]] && f.missedBy[m.nodes[l.To]]
+			isEnforced = isEnforced || !missedByBoth
+		}
 	}
 	return e, isEnforced
 }
@@ -146,8 +162,9 @@ func (m *faultModel) list() (all []string) {
 		}
 	}
 	for _, f := range m.faults {
-		if f.isKept || slices.ContainsFunc(f.endpoints(), func(name string) bool { return m.nodes[name] != nil }) {
-			on := slices.DeleteFunc(f.endpoints(), func(name string) bool { return !slices.Contains(m.awake(), name) })
+		hasLiveEndpoint := slices.ContainsFunc(f.endpoints(), func(name string) bool { return m.nodes[name] != nil })
+		if f.isKept || hasLiveEndpoint {
+			on := filter(f.endpoints(), func(name string) bool { return slices.Contains(m.awake(), name) })
 			all = append(all, fmt.Sprint(f.links, " on ", on))
 		}
 	}

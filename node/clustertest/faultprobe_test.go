@@ -37,13 +37,18 @@ func (s *sim) sleep(d time.Duration) {
 	wake := time.Now().Add(d)
 	for range s.faults.nodes {
 		for _, n := range s.faults.nodes {
-			if n.pause != "" && !n.until.IsZero() && n.until.Before(wake.Add(stepTime)) {
-				n.pause, wake = "", slices.MaxFunc([]time.Time{wake, n.until.Add(catchUpTime)}, time.Time.Compare)
+			isTimedPause := n.pause != "" && !n.until.IsZero()
+			if isTimedPause && n.until.Before(wake.Add(stepTime)) {
+				n.pause = ""
+				if caughtUp := n.until.Add(catchUpTime); caughtUp.After(wake) {
+					wake = caughtUp
+				}
 			}
 		}
 	}
 	d = time.Until(wake)
-	if time.Sleep(d); d < catchUpTime || s.pace != stepwise {
+	time.Sleep(d)
+	if d < catchUpTime || s.pace != stepwise {
 		return
 	}
 	s.faults.propagate()
@@ -119,12 +124,19 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeRes
 func (s *sim) checkLinks() {
 	var all sync.WaitGroup
 	for _, from := range s.someAwake() {
-		for _, to := range slices.DeleteFunc(s.faults.awake(), func(to string) bool { return to == from }) {
+		for _, to := range s.faults.awake() {
+			if to == from {
+				continue
+			}
 			there, isCut := s.faults.effect(fault.Link{From: from, To: to})
 			back, isCutBack := s.faults.effect(fault.Link{From: to, To: from})
 			latency := s.net.Latency(s.get(from).Addr(), s.get(to).Addr())
 			roundTrip := there.Delay + back.Delay + 2*latency
-			want := probeResult{copies: 1 + int(there.Dup), delay: there.Delay + latency, isAnswered: !there.Cut && !back.Cut}
+			want := probeResult{
+				copies:     1 + int(there.Dup),
+				delay:      there.Delay + latency,
+				isAnswered: !there.Cut && !back.Cut,
+			}
 			if there.Cut {
 				want = probeResult{}
 			}
@@ -133,7 +145,10 @@ func (s *sim) checkLinks() {
 				if roundTrip >= 2*maxDelay && want.isAnswered { // checkJoin judges such links
 					got.isAnswered = true
 				}
-				if isCut && got.copies > 0 || (isCut || isCutBack) && got.isAnswered || !s.faults.isCatchingUp && got != want {
+				packetLeaked := isCut && got.copies > 0
+				callLeaked := (isCut || isCutBack) && got.isAnswered
+				differs := !s.faults.isCatchingUp && got != want
+				if packetLeaked || callLeaked || differs {
 					s.failf("faults", "link %s>%s: %+v, want %+v", from, to, got, want)
 				}
 			})
@@ -144,7 +159,7 @@ func (s *sim) checkLinks() {
 
 // someAwake returns up to three awake nodes, because each costs a check a TLS handshake with all others.
 func (s *sim) someAwake() []string {
-	names := slices.DeleteFunc(s.shuffled(), func(name string) bool { return s.faults.nodes[name].pause != "" })
+	names := filter(s.shuffled(), func(name string) bool { return s.faults.nodes[name].pause == "" })
 	return names[:min(len(names), 3)]
 }
 
@@ -161,16 +176,19 @@ func (s *sim) checkMarkers() {
 			}
 		}
 	}
+	if s.isRaft() {
+		return
+	}
 	for _, name := range s.faults.awake() {
-		if s.isRaft() {
-			return
-		}
 		s.entered++
-		x, model := &request{node: s.get(name), plate: lot.Plate(fmt.Sprint("MARK ", s.entered)), gate: 1}, s.faults.nodes[name]
+		x := &request{node: s.get(name), plate: lot.Plate(fmt.Sprint("MARK ", s.entered)), gate: 1}
+		model := s.faults.nodes[name]
 		model.mayHave[x.plate] = true
 		s.send(x)
 		v, _ := x.node.Vehicle(x.plate)
-		if offset := time.Until(v.Since); x.err != nil || (offset-model.offset).Abs() > 5*time.Second && !s.faults.isCatchingUp {
+		offset := time.Until(v.Since)
+		isClockWrong := (offset-model.offset).Abs() > 5*time.Second && !s.faults.isCatchingUp
+		if x.err != nil || isClockWrong {
 			s.failf("faults", "the clock of %s is off by %v (%v), want %v", name, offset, x.err, model.offset)
 		}
 	}
@@ -180,8 +198,9 @@ func (s *sim) checkMarkers() {
 func (s *sim) checkSides(at string, groups [][]string, names []string) {
 	sides, err := s.get(at).Sides(s.t.Context(), groups)
 	got := slices.Concat(sides...)
-	if !every(names, func(name string) bool { return slices.Contains(got, name) }) ||
-		!every(got, func(name string) bool { return s.faults.nodes[name] != nil }) {
+	hasSide := func(name string) bool { return slices.Contains(got, name) }
+	isUp := func(name string) bool { return s.faults.nodes[name] != nil }
+	if !every(names, hasSide) || !every(got, isUp) {
 		s.failf("sides", "%s makes the sides %v of %v: %v", at, sides, groups, err)
 	}
 }
@@ -189,7 +208,9 @@ func (s *sim) checkSides(at string, groups [][]string, names []string) {
 // checkProcesses compares the processes and their clocks with the model.
 func (s *sim) checkProcesses() {
 	for name, n := range s.faults.nodes {
-		if isFrozen := s.get(name).host.IsFrozen(); isFrozen != (n.pause != "") {
+		isFrozen := s.get(name).host.IsFrozen()
+		wantFrozen := n.pause != ""
+		if isFrozen != wantFrozen {
 			s.failf("faults", "%s is stopped: %t, want the pause %q", name, isFrozen, n.pause)
 		}
 	}
@@ -206,7 +227,8 @@ func (s *sim) checkLists() {
 				s.failf("faults", "%s lists %q since %v", name, f.What, f.Since)
 			}
 		}
-		if slices.Sort(got); err != nil || !slices.Equal(got, s.faults.list()) {
+		slices.Sort(got)
+		if err != nil || !slices.Equal(got, s.faults.list()) {
 			s.failf("faults", "%s lists %q (%v), want %q", name, got, err, s.faults.list())
 		}
 	}

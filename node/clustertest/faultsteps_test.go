@@ -28,9 +28,13 @@ func (s *sim) command(at, text string, run func(context.Context, *testNode) erro
 	s.do(func() {
 		ctx, cancel := context.WithTimeout(s.t.Context(), 15*time.Second)
 		defer cancel()
-		if err := run(ctx, n); err != nil && (s.pace != overlapping || errors.Is(err, lot.Range)) {
+		err := run(ctx, n)
+		if err == nil {
+			return
+		}
+		if s.pace != overlapping || errors.Is(err, lot.Range) {
 			s.failf("command", "%s> %s: %v", at, text, err)
-		} else if err != nil {
+		} else {
 			s.logf("%s> %s: %v", at, text, err)
 		}
 	})
@@ -38,9 +42,13 @@ func (s *sim) command(at, text string, run func(context.Context, *testNode) erro
 
 // missedCommand does the same as command. Sometimes it cuts the real network of another node meanwhile, and returns its name.
 func (s *sim) missedCommand(at, text string, run func(context.Context, *testNode) error) (unplugged string) {
-	if other := pick(s.rand, s.faults.awake()...); s.pace == stepwise && other != at && !s.faults.isCatchingUp && s.rand.IntN(3) == 0 {
-		unplugged, s.faults.isCatchingUp = other, true
-		defer s.recordFault(other + " has no network")()
+	other := pick(s.rand, s.faults.awake()...)
+	mayMiss := s.pace == stepwise && other != at && !s.faults.isCatchingUp
+	if mayMiss && oneIn(s.rand, 3) {
+		unplugged = other
+		s.faults.isCatchingUp = true
+		recordEnd := s.recordFault(other + " has no network")
+		defer recordEnd()
 		s.cut([]string{other}, s.shuffled())
 		defer s.lab.heal([]string{other}, s.shuffled())
 	}
@@ -53,8 +61,9 @@ func (s *sim) inject(at, text string, links map[fault.Link]fault.Effect) {
 	if len(links) == 0 {
 		return
 	}
-	isKept := s.has[keeps] && s.rand.IntN(5) > 0
-	if s.hasJustKept = isKept; isKept {
+	isKept := s.has[keeps] && !oneIn(s.rand, 5)
+	s.hasJustKept = isKept
+	if isKept {
 		text += " --keep"
 	}
 	unplugged := s.missedCommand(at, text, func(ctx context.Context, n *testNode) error {
@@ -82,13 +91,13 @@ func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect
 
 // known returns the shuffled names of the nodes that a command typed at a node may name.
 func (s *sim) known(at string) []string {
-	return slices.DeleteFunc(s.shuffled(), func(name string) bool { return !s.knows(at, name) })
+	return filter(s.shuffled(), func(name string) bool { return s.knows(at, name) })
 }
 
 // knows reports whether a node can be expected to know another's current process. After a restart, gossip may not have
 // brought the news yet, except on one computer in a stepwise world.
 func (s *sim) knows(at, name string) bool {
-	if name == at || s.computers == oneComputer && s.pace == stepwise {
+	if name == at || (s.computers == oneComputer && s.pace == stepwise) {
 		return true
 	}
 	m, _ := s.get(at).View.Find(name)
@@ -101,14 +110,17 @@ func (s *sim) partition(at string) {
 		return
 	}
 	count := 1 + s.rand.IntN(len(names)-1)
-	groups := slices.Collect(slices.Chunk(names[:count], pick(s.rand, 1, 2, 2)))
+	groupSize := pick(s.rand, 1, 2, 2)
+	groups := slices.Collect(slices.Chunk(names[:count], groupSize))
 	sides := append(slices.Clone(groups), names[count:])
 	if s.pace == stepwise {
 		s.checkSides(at, groups, names)
 	}
 	links := make(map[fault.Link]fault.Effect)
 	for i, side := range sides {
-		maps.Copy(links, linksBetween(side, slices.Concat(slices.Concat(sides[:i], sides[i+1:])...), fault.Effect{Cut: true}))
+		for _, other := range slices.Concat(sides[:i], sides[i+1:]) {
+			maps.Copy(links, linksBetween(side, other, fault.Effect{Cut: true}))
+		}
 	}
 	s.side = pick(s.rand, sides...)
 	s.inject(at, fmt.Sprint("partition ", sides), links)
@@ -121,7 +133,8 @@ func (s *sim) cutLinks(at string) {
 func (s *sim) degradeLinks(at string) {
 	e := pick(s.rand, []fault.Effect{{Dup: 1}, {Delay: 7 * time.Millisecond}, {Delay: maxDelay}, {Delay: maxDelay}}...)
 	if s.pace == overlapping { // no probe measures these links, so they may be random
-		e.Drop, e.Dup = pick(s.rand, 0, 0.05+s.rand.Float64()/2), pick(s.rand, 0, s.rand.Float64()/2)
+		e.Drop = pick(s.rand, 0, 0.05+s.rand.Float64()/2)
+		e.Dup = pick(s.rand, 0, s.rand.Float64()/2)
 		e.Delay = time.Millisecond + s.upTo(pick(s.rand, 0, maxDelay, maxDelay, 4*time.Second))
 		e.Jitter = s.upTo(e.Delay)
 	}
@@ -131,9 +144,12 @@ func (s *sim) degradeLinks(at string) {
 // link gives an effect to one link, to all links of a node, or to all links; in one direction or in both.
 func (s *sim) link(at string, e fault.Effect) {
 	names := s.known(at)
-	from, to, arrow := pick(s.rand, names[:1], names[:1], names), pick(s.rand, names[len(names)-1:], names, names), ">"
+	first, last := names[:1], names[len(names)-1:]
+	from := pick(s.rand, first, first, names)
+	to := pick(s.rand, last, names, names)
+	arrow := ">"
 	links := linksBetween(from, to, e)
-	if s.rand.IntN(3) > 0 {
+	if !oneIn(s.rand, 3) {
 		arrow = "<>"
 		maps.Copy(links, linksBetween(to, from, e))
 	}
@@ -146,26 +162,35 @@ func (s *sim) heal(at string) {
 	s.catchUp()
 	which := node.Selection{All: true}
 	if len(s.faults.faults) > 0 {
-		l := pick(s.rand, slices.SortedFunc(maps.Keys(pick(s.rand, s.faults.faults...).links), fault.Link.Compare)...)
-		which = pick(s.rand, which, node.Selection{Nodes: []string{l.To}}, node.Selection{Links: []fault.Link{l}},
-			node.Selection{Nodes: s.known(at)[:1]})
+		f := pick(s.rand, s.faults.faults...)
+		links := slices.SortedFunc(maps.Keys(f.links), fault.Link.Compare)
+		l := pick(s.rand, links...)
+		which = pick(s.rand,
+			which,
+			node.Selection{Nodes: []string{l.To}},
+			node.Selection{Links: []fault.Link{l}},
+			node.Selection{Nodes: s.known(at)[:1]},
+		)
 	}
 	s.healSelected(at, which)
 }
 
 func (s *sim) healSelected(at string, which node.Selection) {
-	isAnyPaused, isSlow := len(s.faults.awake()) < len(s.faults.nodes), s.isSlow()
 	// Excluded: "late reunion". If cuts remain, their ends gossip that each other is dead, and lan refutes that slowly.
-	isSlow = isSlow || s.profile == node.LAN && s.faults.worst().Cut && !which.All
-	text, run := fmt.Sprintf("heal %+v", which), func(ctx context.Context, n *testNode) error {
+	refutesSlowly := s.profile == node.LAN && s.faults.worst().Cut && !which.All
+	mayStayApart := s.isSlow() || refutesSlowly
+	text := fmt.Sprintf("heal %+v", which)
+	run := func(ctx context.Context, n *testNode) error {
 		resumed, _, err := n.Mend(ctx, which)
 		_, _, apart, healErr := n.Heal(ctx, which)
-		if backErr := n.Back(ctx, resumed...); (backErr != nil || len(apart) > 0) && !isSlow {
+		backErr := n.Back(ctx, resumed...)
+		isApart := backErr != nil || len(apart) > 0
+		if isApart && !mayStayApart {
 			return errors.Join(backErr, fmt.Errorf("%v stay apart", apart))
 		}
 		return errors.Join(err, healErr)
 	}
-	if isAnyPaused {
+	if s.faults.isAnyPaused() {
 		s.command(at, text, run)
 	} else {
 		s.missedCommand(at, text, run)
@@ -176,13 +201,15 @@ func (s *sim) healSelected(at string, which node.Selection) {
 // pause gives the command pause, or lets a computer sleep.
 func (s *sim) pause(at string) {
 	s.catchUp()
-	name, span := pick(s.rand, s.faults.awake()...), pick(s.rand, 0, 0, 0, 0, 2*time.Second, time.Minute, 30*time.Minute)
-	n, host := s.faults.nodes[name], s.get(name).host
+	name := pick(s.rand, s.faults.awake()...)
+	span := pick(s.rand, 0, 0, 0, 0, 2*time.Second, time.Minute, 30*time.Minute)
+	n := s.faults.nodes[name]
+	host := s.get(name).host
 	switch {
 	case s.pace == overlapping:
 		span = time.Millisecond + s.upTo(6*time.Second)
 		s.trackHiddenFault(name+" is paused", span, func() { host.Freeze(false) })
-		if s.rand.IntN(2) == 0 {
+		if oneIn(s.rand, 2) {
 			host.Freeze(true)
 			return
 		}
@@ -190,7 +217,9 @@ func (s *sim) pause(at string) {
 		return
 	case s.computers != oneComputer:
 		s.recordFault(name + " sleeps")
-		n.pause, n.pauser, n.until = asleep, nil, time.Time{}
+		n.pause = asleep
+		n.pauser = nil
+		n.until = time.Time{}
 		host.Freeze(true)
 		return
 	}
@@ -200,7 +229,10 @@ func (s *sim) pause(at string) {
 		return err
 	})
 	if s.pace == stepwise {
-		if n.pause, n.pauser, n.until = text, s.faults.nodes[at], (time.Time{}); span > 0 {
+		n.pause = text
+		n.pauser = s.faults.nodes[at]
+		n.until = time.Time{}
+		if span > 0 {
 			n.until = time.Now().Add(span)
 		}
 	}
@@ -212,7 +244,7 @@ func (s *sim) resume(at string) {
 		switch n := s.faults.nodes[name]; {
 		case n.pause == "":
 			continue
-		case n.pause != asleep && !s.isSlow() && s.rand.IntN(2) == 0:
+		case n.pause != asleep && !s.isSlow() && oneIn(s.rand, 2):
 			s.command(at, "resume "+name, func(ctx context.Context, at *testNode) error { return at.Resume(ctx, name) })
 		default:
 			s.logf("%s wakes", name)
@@ -225,13 +257,17 @@ func (s *sim) resume(at string) {
 }
 
 func (s *sim) setClock(at string) {
-	name, d := s.known(at)[0], pick(s.rand, -2*time.Hour, 0, 2*time.Hour, s.upTo(20*time.Minute)-10*time.Minute)
-	n, text := s.faults.nodes[name], fmt.Sprint("clock ", name, " ", d)
+	name := s.known(at)[0]
+	d := pick(s.rand, -2*time.Hour, 0, 2*time.Hour, s.upTo(20*time.Minute)-10*time.Minute)
+	n := s.faults.nodes[name]
+	text := fmt.Sprint("clock ", name, " ", d)
 	if n.pause != "" {
 		return
 	}
 	s.command(at, text, func(ctx context.Context, at *testNode) error { return at.SetClock(ctx, name, d, text) })
-	if n.clock, n.offset = text, d; d == 0 {
+	n.clock = text
+	n.offset = d
+	if d == 0 {
 		n.clock = ""
 	}
 }
@@ -256,7 +292,8 @@ func (s *sim) unplug(string) {
 func (s *sim) congest(string) {
 	delay := time.Millisecond + s.upTo(maxDelay)
 	s.net.SetDelay(delay)
-	s.trackHiddenFault(fmt.Sprint("messages take ", delay), s.upTo(15*time.Second), func() { s.net.SetDelay(200 * time.Microsecond) })
+	span := s.upTo(15 * time.Second)
+	s.trackHiddenFault(fmt.Sprint("messages take ", delay), span, func() { s.net.SetDelay(200 * time.Microsecond) })
 }
 
 // trackHiddenFault records a fault of which the nodes cannot know, and calls end after a while.

@@ -11,16 +11,23 @@ func (s *sim) checkMissingLot(n *testNode) {
 	if s.computers != oneComputer || s.disk != "none" || s.mayLackLot() {
 		return
 	}
-	if !s.within(time.Second, func() bool {
-		return hasResident(n) || !slices.ContainsFunc(s.running(), hasResident) || !isReady(n) && (s.isRaft() || n.Status().IsCutOff)
-	}) {
+	isSafe := func() bool {
+		if hasResident(n) || !slices.ContainsFunc(s.running(), hasResident) {
+			return true
+		}
+		if isReady(n) {
+			return false
+		}
+		return s.isRaft() || n.Status().IsCutOff
+	}
+	if !s.within(time.Second, isSafe) {
 		s.failf("missing lot", "%s lacks the lot, but is ready: %t, and cut off: %t", n.Name(), isReady(n), n.Status().IsCutOff)
 	}
 }
 
 // A node advises heal only while there is something to heal.
 func (s *sim) checkAdvice() {
-	if len(s.faults.faults) > 0 || len(s.faults.awake()) < len(s.faults.nodes) || s.faults.isCatchingUp {
+	if !s.faults.isHealed() {
 		return
 	}
 	for _, n := range s.running() {

@@ -12,7 +12,7 @@ import (
 )
 
 func sameDots(a, b []crdt.Dot) bool {
-	return len(a) == len(b) && !slices.ContainsFunc(a, func(d crdt.Dot) bool { return !slices.Contains(b, d) })
+	return len(a) == len(b) && every(a, func(d crdt.Dot) bool { return slices.Contains(b, d) })
 }
 
 // crdtModel is a simple model of the lot. It knows what was in the lot when all nodes last agreed, and
@@ -34,8 +34,11 @@ type crdtModel struct {
 
 func newCRDTModel() *crdtModel {
 	return &crdtModel{
-		agreedLot: make(map[lot.Plate][]crdt.Dot), lost: make(map[crdt.Dot]bool), departed: make(map[crdt.Dot]bool),
-		spaces: []int{100}, gates: []int{4},
+		agreedLot: make(map[lot.Plate][]crdt.Dot),
+		lost:      make(map[crdt.Dot]bool),
+		departed:  make(map[crdt.Dot]bool),
+		spaces:    []int{100},
+		gates:     []int{4},
 	}
 }
 
@@ -54,6 +57,15 @@ func (m *crdtModel) checkAnswer(x *request) {
 	if !x.answered {
 		return
 	}
+	if x.err == nil {
+		m.checkSuccess(x)
+	} else {
+		m.checkFailure(x)
+	}
+}
+
+// checkSuccess checks read-your-writes, and sets x.dots to the changes that x may have made.
+func (m *crdtModel) checkSuccess(x *request) {
 	kind := crdt.Entry
 	if x.out {
 		kind = crdt.Exit
@@ -62,38 +74,45 @@ func (m *crdtModel) checkAnswer(x *request) {
 	for _, t := range x.before {
 		knew[t.Dot] = t.Told
 	}
-	if x.err == nil {
-		for _, t := range x.after {
-			own := t.Dot.Replica.Node() == x.node.Name()
-			if t.Kind == kind && t.Told && !knew[t.Dot] && (x.byGate || own) {
-				x.dots = append(x.dots, t.Dot)
-			}
+	for _, t := range x.after {
+		isNew := t.Told && !knew[t.Dot]
+		mayBeOurs := x.byGate || t.Dot.Replica.Node() == x.node.Name()
+		if t.Kind == kind && isNew && mayBeOurs {
+			x.dots = append(x.dots, t.Dot)
 		}
-		// An exit does not name its plate, so a node that lacks the entry cannot show the exit.
-		// Nodes also forget exits and removed entries when their log is full. That can happen
-		// to an entry while its request waits for a gate, acknowledgements or a slow disk.
-		hasWaited := x.byGate || x.acks > 0 || x.end.After(x.begin)
-		forgotten := m.shortLogs && (x.out || hasWaited && m.concurrentExit(x))
-		if len(x.dots) == 0 && !forgotten && (!x.out || !x.byGate || x.exclusive && len(liveDots(x.before)) > 0) {
-			m.failf("accepted, but missing on its own node: %v", x)
-		}
-		if x.out && !x.byGate {
-			for _, d := range liveDots(x.before) {
-				if slices.Contains(liveDots(x.after), d) {
-					m.failf("exit accepted, but %v is still in the lot of that node: %v", d, x)
-				}
-			}
-		}
-		return
 	}
-	moment := x.begin.Equal(x.end)
-	in0, in1 := len(liveDots(x.before)) > 0, len(liveDots(x.after)) > 0
+	// An exit refers to its entry rather than its plate, so a node that is missing the entry can't show a gate's exit.
+	isGateExit := x.out && x.byGate
+	hadEntry := x.exclusive && len(liveDots(x.before)) > 0
+	mustShow := !isGateExit || hadEntry
+	// A short log may already have dropped an exit, or an entry that was removed while its request waited for a gate,
+	// acknowledgements or a slow disk.
+	hasWaited := x.byGate || x.acks > 0 || x.end.After(x.begin)
+	mayBeRemoved := hasWaited && m.concurrentExit(x)
+	mayBeTrimmed := m.shortLogs && (x.out || mayBeRemoved)
+	if len(x.dots) == 0 && mustShow && !mayBeTrimmed {
+		m.failf("accepted, but missing on its own node: %v", x)
+	}
+	if x.out && !x.byGate {
+		for _, d := range liveDots(x.before) {
+			if slices.Contains(liveDots(x.after), d) {
+				m.failf("exit accepted, but %v is still in the lot of that node: %v", d, x)
+			}
+		}
+	}
+}
+
+// checkFailure checks that the reason given for an error could have been true.
+func (m *crdtModel) checkFailure(x *request) {
+	wasIn, isIn := len(liveDots(x.before)) > 0, len(liveDots(x.after)) > 0
+	// wasIn and isIn are conclusive if the node decided locally and the vehicle can't have come and gone in between.
+	isConclusive := !x.byGate && (x.begin.Equal(x.end) || x.exclusive)
 	switch code := lot.CodeOf(x.err); {
 	case code == lot.Present && !x.out && x.exclusive && !m.otherEntry(x):
 		m.failf("refused as present, but no user ever entered it: %v", x)
-	case code == lot.Present && !x.byGate && !in0 && !in1 && (moment || x.exclusive):
+	case code == lot.Present && isConclusive && !wasIn && !isIn:
 		m.failf("refused as present, but it was not in the lot of that node: %v", x)
-	case code == lot.Absent && !x.byGate && in0 && in1 && (moment || x.exclusive):
+	case code == lot.Absent && isConclusive && wasIn && isIn:
 		m.failf("refused as absent, but it was in the lot of that node: %v", x)
 	case code == lot.Absent && x.byGate && x.exclusive && m.inEveryLot(x):
 		m.failf("refused as absent, but it was in the lot of every node: %v", x)
@@ -118,48 +137,57 @@ func (m *crdtModel) checkAcks(x *request, had int) {
 
 // otherEntry reports whether a request other than x may have recorded an entry of the same plate.
 func (m *crdtModel) otherEntry(x *request) bool {
-	return len(m.agreedLot[x.plate]) > 0 || slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && !o.out })
+	if len(m.agreedLot[x.plate]) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && !o.out })
 }
 
 // concurrentExit reports whether a user requested an exit of x's plate before x was answered.
 func (m *crdtModel) concurrentExit(x *request) bool {
 	return slices.ContainsFunc(m.requests, func(o *request) bool {
-		return o.plate == x.plate && o.out && (o.end.IsZero() || !o.end.Before(x.begin))
+		overlaps := o.end.IsZero() || !o.end.Before(x.begin)
+		return o.plate == x.plate && o.out && overlaps
 	})
 }
 
 // inEveryLot reports whether x's plate was in the lot when all nodes agreed, and no other request
 // has asked for its exit since then.
 func (m *crdtModel) inEveryLot(x *request) bool {
-	return !m.startedApart.Load() && len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
-		!slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
+	entries := m.agreedLot[x.plate]
+	if m.startedApart.Load() || len(entries) == 0 || m.lost[entries[0]] {
+		return false
+	}
+	return !slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 
 // recordLosses records the changes that are lost because n has ended and none of the remaining
 // nodes has them.
-func (m *crdtModel) recordLosses(n *testNode, stay []*testNode) {
+func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	versions := make([]crdt.Version, len(stay))
-	for i, o := range stay {
+	versions := make([]crdt.Version, len(survivors))
+	for i, o := range survivors {
 		versions[i] = o.Version()
 	}
 	had := n.Version()
-	goes := func(d crdt.Dot) bool {
+	isLost := func(d crdt.Dot) bool {
 		return had.Contains(d) && !slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Contains(d) })
 	}
-	if !slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Covers(m.agreedVersion) }) { // the settings are lost too: the other nodes start again with the defaults
-		m.spaces, m.gates = append(m.spaces, 100), append(m.gates, 4)
+	agreedSurvives := slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Covers(m.agreedVersion) })
+	if !agreedSurvives { // the settings may revert to their defaults
+		m.spaces = append(m.spaces, 100)
+		m.gates = append(m.gates, 4)
 		m.lostExits = true
 	}
 	for _, x := range m.requests {
-		if slices.ContainsFunc(x.dots, goes) {
+		if slices.ContainsFunc(x.dots, isLost) {
 			x.lost = true
 		}
 	}
 	for _, dots := range m.agreedLot {
 		for _, d := range dots {
-			if goes(d) {
+			if isLost(d) {
 				m.lost[d] = true
 			}
 		}
@@ -168,12 +196,12 @@ func (m *crdtModel) recordLosses(n *testNode, stay []*testNode) {
 
 // checkAgreed checks the state that all nodes agree on, and returns the errors since the last call.
 // The model then continues from that state.
-func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (wrong []string) {
+func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (violations []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	by := make(map[lot.Plate][]*request)
+	byPlate := make(map[lot.Plate][]*request)
 	for _, x := range m.requests {
-		by[x.plate] = append(by[x.plate], x)
+		byPlate[x.plate] = append(byPlate[x.plate], x)
 	}
 	in := make(map[crdt.Dot]bool)
 	for _, dots := range now {
@@ -181,21 +209,21 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			in[d] = true
 		}
 	}
-	story := func(p lot.Plate) (s string) {
-		for _, x := range by[p] {
+	history := func(p lot.Plate) (s string) {
+		for _, x := range byPlate[p] {
 			s += "\n    " + x.String()
 		}
 		return s + fmt.Sprintf("\n    in the lot before: %v, now: %v", m.agreedLot[p], now[p])
 	}
-	stays := func(p lot.Plate, d crdt.Dot, asked time.Time) {
-		if !in[d] && !slices.ContainsFunc(by[p], func(x *request) bool { return x.couldRemove(d, asked) }) {
-			m.failf("the entry %v of %s was lost:%s", d, p, story(p))
+	checkKept := func(p lot.Plate, d crdt.Dot, asked time.Time) {
+		if !in[d] && !slices.ContainsFunc(byPlate[p], func(x *request) bool { return x.couldRemove(d, asked) }) {
+			m.failf("the entry %v of %s was lost:%s", d, p, history(p))
 		}
 	}
 	for p, dots := range m.agreedLot {
 		for _, d := range dots {
 			if !m.lost[d] {
-				stays(p, d, time.Time{})
+				checkKept(p, d, time.Time{})
 			}
 		}
 	}
@@ -203,11 +231,12 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 		switch {
 		case !x.accepted() || x.lost:
 		case !x.out && len(x.dots) == 1:
-			stays(x.plate, x.dots[0], x.begin)
+			checkKept(x.plate, x.dots[0], x.begin)
 		case x.out:
 			for _, d := range liveDots(x.before) {
-				if in[d] && (!x.byGate || !slices.Contains(liveDots(x.after), d)) {
-					m.failf("the entry %v is in the lot again after its exit: %v%s", d, x, story(x.plate))
+				wasRemoved := !x.byGate || !slices.Contains(liveDots(x.after), d)
+				if in[d] && wasRemoved {
+					m.failf("the entry %v is in the lot again after its exit: %v%s", d, x, history(x.plate))
 				}
 			}
 		}
@@ -218,12 +247,16 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 				continue
 			}
 			if m.departed[d] {
-				m.failf("the entry %v of %s left the lot in an earlier phase:%s", d, p, story(p))
+				m.failf("the entry %v of %s left the lot in an earlier phase:%s", d, p, history(p))
 			}
-			if !slices.Contains(m.agreedLot[p], d) && !slices.ContainsFunc(by[p], func(x *request) bool {
-				return !x.out && !x.refused() && (len(x.dots) == 0 || slices.Contains(x.dots, d))
-			}) {
-				m.failf("no user entered %v of %s:%s", d, p, story(p))
+			couldHaveEntered := func(x *request) bool {
+				if x.out || x.refused() {
+					return false
+				}
+				return len(x.dots) == 0 || slices.Contains(x.dots, d)
+			}
+			if !slices.Contains(m.agreedLot[p], d) && !slices.ContainsFunc(byPlate[p], couldHaveEntered) {
+				m.failf("no user entered %v of %s:%s", d, p, history(p))
 			}
 		}
 	}
@@ -235,7 +268,9 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 	}
 	for _, dots := range m.agreedLot {
 		for _, d := range dots {
-			m.departed[d] = !in[d] && !m.lost[d] || m.departed[d]
+			if !in[d] && !m.lost[d] {
+				m.departed[d] = true
+			}
 		}
 	}
 	for _, x := range m.requests {
@@ -248,10 +283,15 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 	// Keep requests whose outcome is unknown, because they may still take effect. On a link that
 	// loses half of the packets, that can happen a minute later.
 	m.requests = slices.DeleteFunc(m.requests, func(x *request) bool { return x.accepted() || x.refused() })
-	m.agreedLot, m.agreedVersion, m.lost, m.lostExits = now, seen, make(map[crdt.Dot]bool), false
-	m.spaces, m.gates = []int{spaces.Total}, []int{gates}
-	wrong, m.violations = m.violations, nil
-	return wrong
+	m.agreedLot = now
+	m.agreedVersion = seen
+	m.lost = make(map[crdt.Dot]bool)
+	m.lostExits = false
+	m.spaces = []int{spaces.Total}
+	m.gates = []int{gates}
+	violations = m.violations
+	m.violations = nil
+	return violations
 }
 
 // addSetting records a value that a user has set, and that may now be in force.

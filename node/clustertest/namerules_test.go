@@ -27,7 +27,8 @@ func (l *lab) newcomer(port int) join.Newcomer {
 		},
 		Dialer: rawDialer{host},
 		Certify: func(h lot.Host) (peer.Credentials, error) {
-			return simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: h.Node, Incarnation: h.Incarnation}, cryptorand.Reader)
+			id := cookie.Identity{Cluster: "parking", Name: h.Node, Incarnation: h.Incarnation}
+			return simcluster.Keys().Certify(id, cryptorand.Reader)
 		},
 		RuntimeDir: fmt.Sprint(slotAt(host.Addr())),
 		IsLocal:    func(addr string) bool { return addr != "" && slotAt(addr) == slotAt(host.Addr()) },
@@ -37,20 +38,24 @@ func (l *lab) newcomer(port int) join.Newcomer {
 // chooseName lets the next process of a slot choose its name, and judges the choice. If the rules allow another name than
 // that of the slot, or the teacher does not answer, the user gives --sname, because the models know nodes by name.
 func (s *sim) chooseName(x *slot) {
-	n, teacher := s.newcomer(x.port), s.slots[0]
+	n := s.newcomer(x.port)
+	teacher := s.slots[0]
 	for _, o := range s.slots {
-		if o.node == nil || o != x && s.computers == classroom {
+		isRemote := o != x && s.computers == classroom
+		if o.node == nil || isRemote {
 			continue
 		}
 		if s.disk != "none" {
 			n.Stored = append(n.Stored, o.name)
 		}
 		if !s.isDead(o.node) {
-			n.Taken, n.Found = append(n.Taken, o.name), append(n.Found, o.node.host.Addr())
+			n.Taken = append(n.Taken, o.name)
+			n.Found = append(n.Found, o.node.host.Addr())
 		}
 	}
 	if s.computers == oneComputer {
-		n.RuntimeDir, n.IsLocal = "", func(addr string) bool { return addr != "" }
+		n.RuntimeDir = ""
+		n.IsLocal = func(addr string) bool { return addr != "" }
 	} else if x != teacher {
 		n.Join = addrs(firstPort, 1)
 	}
@@ -76,7 +81,8 @@ func (s *sim) chooseName(x *slot) {
 func (s *sim) knownNames() map[string]bool {
 	known := make(map[string]bool)
 	for _, n := range s.running() {
-		if n == s.slots[0].node || s.pace != overlapping && !n.host.IsFrozen() {
+		isTeacher := n == s.slots[0].node
+		if isTeacher || (s.pace != overlapping && !n.host.IsFrozen()) {
 			known[n.Name()] = true
 			for name := range n.hasListed.Range {
 				known[name.(string)] = true

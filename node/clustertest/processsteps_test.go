@@ -23,37 +23,41 @@ func (s *sim) join(string) {
 }
 
 func (s *sim) restart(string) {
-	if ended := s.stopped(); len(ended) > 0 {
-		s.start(pick(s.rand, ended...))
+	if stopped := s.stopped(); len(stopped) > 0 {
+		s.start(pick(s.rand, stopped...))
 	}
 }
 
 // start starts a node. Unless steps overlap, it does so only if the node can be found, and waits until it has been.
 func (s *sim) start(x *slot) {
-	first := s.slots[0]
-	if s.computers == classroom && x != first && !slices.Contains(s.faults.awake(), first.name) && s.pace != overlapping {
+	teacher := s.slots[0]
+	needsTeacher := s.computers == classroom && x != teacher
+	isTeacherAwake := slices.Contains(s.faults.awake(), teacher.name)
+	if needsTeacher && !isTeacherAwake && s.pace != overlapping {
 		return
 	}
-	if s.computers == classroom || s.has[keeps] || s.is(hiddenFault) || !slices.ContainsFunc(s.running(), isReady) {
+	mayBeIsolated := s.computers == classroom || s.has[keeps] || s.is(hiddenFault)
+	if mayBeIsolated || !slices.ContainsFunc(s.running(), isReady) {
 		s.lot.startedApart.Store(true)
 	}
 	if s.pace == overlapping {
 		s.launch(x)
 		return
 	}
-	if s.catchUp(); s.pace == calm {
+	s.catchUp()
+	if s.pace == calm {
 		s.pending.Wait() // users wait until the node has joined
 		defer s.checkRecovery()
 	}
 	s.await(s.launch(x))
-	if s.computers == classroom && x == first {
+	if s.computers == classroom && x == teacher {
 		s.faults.isCatchingUp = true
 	}
 	s.checkJoin(x.node)
 }
 
 // stopStep returns a step that ends one node, some nodes, or one side of the latest fault. Most of them start again.
-func (s *sim) stopStep(end func(at string, x *slot)) func(string) {
+func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	return func(at string) {
 		s.catchUp()
 		names := s.shuffled()
@@ -61,19 +65,19 @@ func (s *sim) stopStep(end func(at string, x *slot)) func(string) {
 		if s.pace == calm {
 			victims = pick(s.rand, names[:1], []string{s.owner(1).Name()})
 			defer s.checkRecovery()
-		} else if s.side != nil && s.rand.IntN(3) > 0 {
+		} else if s.side != nil && !oneIn(s.rand, 3) {
 			victims = s.side
 		}
-		var ended []*slot
+		var stopped []*slot
 		for _, name := range victims {
 			if s.faults.nodes[name] != nil && s.mayStop(at, name) {
-				end(at, s.slot(name))
-				ended = append(ended, s.slot(name))
+				stop(at, s.slot(name))
+				stopped = append(stopped, s.slot(name))
 			}
 		}
-		isBack := s.rand.IntN(2) == 0
-		for _, x := range ended {
-			if isBack || s.rand.IntN(2) == 0 || len(s.faults.nodes) == 0 {
+		restartAll := oneIn(s.rand, 2)
+		for _, x := range stopped {
+			if restartAll || oneIn(s.rand, 2) || len(s.faults.nodes) == 0 {
 				s.start(x)
 			}
 		}
@@ -83,10 +87,13 @@ func (s *sim) stopStep(end func(at string, x *slot)) func(string) {
 // mayStop reports whether the world lets a node end now.
 func (s *sim) mayStop(at, name string) bool {
 	switch {
-	case s.pace == calm: // a voter with a disk keeps its vote when it leaves
-		return len(s.running()) >= 3 && (!s.isRaft() || every(s.get(at).Status().Group.Voters, func(voter string) bool {
-			return s.faults.nodes[voter] != nil
-		}))
+	case s.pace == calm:
+		if len(s.running()) < 3 {
+			return false
+		}
+		// A voter with a disk keeps its vote after leaving, so only one may be down at a time.
+		isUp := func(voter string) bool { return s.faults.nodes[voter] != nil }
+		return !s.isRaft() || every(s.get(at).Status().Group.Voters, isUp)
 	case name == at && (s.pace == stepwise || s.disk == "none"): // somebody must remember the faults, or the lot
 		return false
 	case !s.isRaft() || s.disk != "none":
@@ -95,7 +102,8 @@ func (s *sim) mayStop(at, name string) bool {
 	if s.isGroupHealthy() && len(s.stopped()) == 0 {
 		s.lostLogs = 0
 	}
-	if s.lostLogs < (wantedVoters(s.size)-1)/2 {
+	tolerated := (wantedVoters(s.size) - 1) / 2
+	if s.lostLogs < tolerated {
 		return true
 	}
 	if s.has[logLosses] {
@@ -113,7 +121,8 @@ func (s *sim) noteExit(x *slot, how string) {
 	delete(s.faults.nodes, x.name)
 	s.lostLogs++
 	s.updateDNS()
-	if s.exited = append(s.exited, n); s.computers != oneComputer && how != cleanLeave {
+	s.exited = append(s.exited, n)
+	if s.computers != oneComputer && how != cleanLeave {
 		s.note(historyGone)
 	}
 	if s.isRaft() && s.pace != calm {
@@ -142,7 +151,8 @@ func (s *sim) crash(x *slot, how string) {
 }
 
 func (s *sim) kill(at string, x *slot) {
-	if s.pace != stepwise || x.model.pause == asleep || s.rand.IntN(2) == 0 || !s.knows(at, x.name) {
+	canUseCommand := s.pace == stepwise && x.model.pause != asleep
+	if !canUseCommand || oneIn(s.rand, 2) || !s.knows(at, x.name) {
 		s.crash(x, "kill -9")
 		return
 	}
@@ -171,25 +181,34 @@ func (s *sim) leave(at string, x *slot) {
 	}
 	how := "leave"
 	// The histories never learn that a computer of the simulation has woken, so any hidden fault may still be in force.
-	if s.pace != overlapping && !s.is(hiddenFault) && len(s.faults.faults) == 0 && len(s.faults.awake()) == len(s.faults.nodes) &&
-		!s.faults.isCatchingUp && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
+	isFaultFree := s.pace != overlapping && !s.is(hiddenFault) && s.faults.isHealed()
+	if isFaultFree && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
 		how = cleanLeave
 	}
 	s.noteExit(x, how)
-	n, mayLose := x.node, s.pace != calm && s.disk == "none"
+	n := x.node
+	mayLose := s.pace != calm && s.disk == "none"
 	s.do(func() {
-		wasAlone, confirmed := !n.hasPeers(), s.confirmations(n)
+		wasAlone := !n.hasPeers()
+		confirmed := s.confirmations(n)
 		n.stop()
 		s.checkExit(n)
 		if s.computers != oneComputer && s.hasOwnChanges(n) {
 			s.note(historyGone)
 		}
 		s.checkWarning(n, confirmed)
-		if mayLose && (wasAlone || !n.hasPeers() || n.warnings.count("left before another node had everything") > 0) {
+		if !mayLose {
+			return
+		}
+		if wasAlone || !n.hasPeers() || n.warnedOfLoss() {
 			s.lot.recordLosses(n, s.running())
 		}
 	})
 	s.faults.leave(x.name, x.model)
+}
+
+func (n *testNode) warnedOfLoss() bool {
+	return n.warnings.count("left before another node had everything") > 0
 }
 
 // hasPeers reports whether this node lists another node as alive.
@@ -207,7 +226,8 @@ func (s *sim) hang(at string) {
 // restartExited restarts the nodes that have ended by themselves.
 func (s *sim) restartExited() {
 	for _, n := range s.running() {
-		if x := s.slot(n.Name()); n.Err() != nil {
+		if n.Err() != nil {
+			x := s.slot(n.Name())
 			s.noteExit(x, n.Err().Error())
 			s.checkExit(n)
 			x.disk = x.disk.AfterPowerCut(s.rand)
@@ -219,7 +239,11 @@ func (s *sim) restartExited() {
 // checkExit waits until a process has ended. Only a hanging sync is a reason for an error.
 func (s *sim) checkExit(n *testNode) {
 	err := s.awaitEnd(n, 15*time.Second+2*s.syncTime)
-	if err != nil && (!s.has[hangs] || !strings.Contains(err.Error(), "the disk has not answered")) {
+	if err == nil {
+		return
+	}
+	isExpected := s.has[hangs] && strings.Contains(err.Error(), "the disk has not answered")
+	if !isExpected {
 		s.failf("exit", "%s has ended: %v", n.Name(), err)
 	}
 }
@@ -232,8 +256,11 @@ func (s *sim) rollingRestart(string) {
 		s.start(x)
 	}
 	names := s.shuffled()
-	if len(s.stopped()) > 0 || len(s.faults.awake()) < len(names) || s.isRaft() && len(names) < 3 || s.mayLackLot() ||
-		!s.within(5*time.Second, func() bool { return every(s.running(), isReplaceable) }) {
+	wouldLoseQuorum := s.isRaft() && len(names) < 3
+	if len(s.stopped()) > 0 || s.faults.isAnyPaused() || wouldLoseQuorum || s.mayLackLot() {
+		return
+	}
+	if !s.within(5*time.Second, func() bool { return every(s.running(), isReplaceable) }) {
 		return
 	}
 	s.logf("a rolling restart begins")
@@ -261,4 +288,8 @@ func isReplaceable(n *testNode) bool { return len(n.Members()) > 1 && isReady(n)
 
 func every[T any](all []T, holds func(T) bool) bool {
 	return !slices.ContainsFunc(all, func(x T) bool { return !holds(x) })
+}
+
+func filter[T any](all []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !keep(x) })
 }

@@ -61,13 +61,17 @@ type vehicleState struct {
 var raftModel = porcupine.Model{
 	Init: func() any { return vehicleState{} },
 	Step: func(state, input, _ any) (isPossible bool, next any) {
-		v, r := state.(vehicleState), input.(raftRequest)
-		wasIn := r.answer == lot.Present || r.answer == "" && r.out
+		v := state.(vehicleState)
+		r := input.(raftRequest)
+		isAccepted := r.answer == ""
+		wasIn := r.answer == lot.Present || (isAccepted && r.out)
 		switch {
 		case r.answer == lot.Unknown && r.out:
-			return true, vehicleState{v.isIn, v.entries, v.exits + 1}
+			v.exits++
+			return true, v
 		case r.answer == lot.Unknown:
-			return true, vehicleState{v.isIn, v.entries + 1, v.exits}
+			v.entries++
+			return true, v
 		case !slices.Contains([]lot.Code{"", lot.Present, lot.Absent, lot.Full}, r.answer):
 			return false, v
 		case wasIn && !v.isIn:
@@ -75,24 +79,28 @@ var raftModel = porcupine.Model{
 		case !wasIn && v.isIn:
 			v.exits--
 		}
-		v.isIn = wasIn != (r.answer == "")
+		v.isIn = wasIn
+		if isAccepted {
+			v.isIn = !r.out
+		}
 		return v.entries >= 0 && v.exits >= 0, v
 	},
 }
 
 // check returns the plates whose answers contradict each other.
-func (h *raftHistory) check() (wrong []string) {
+func (h *raftHistory) check() (violations []string) {
 	byPlate := make(map[lot.Plate][]porcupine.Operation)
 	for _, o := range h.all {
 		p := o.Input.(raftRequest).plate
 		byPlate[p] = append(byPlate[p], o)
 	}
 	for _, p := range slices.Sorted(maps.Keys(byPlate)) {
-		if result := porcupine.CheckOperationsTimeout(raftModel, byPlate[p], 20*time.Second); result != porcupine.Ok {
-			wrong = append(wrong, fmt.Sprintf("the %d answers about %s fit no order: %v", len(byPlate[p]), p, result))
+		result := porcupine.CheckOperationsTimeout(raftModel, byPlate[p], 20*time.Second)
+		if result != porcupine.Ok {
+			violations = append(violations, fmt.Sprintf("the %d answers about %s fit no order: %v", len(byPlate[p]), p, result))
 		}
 	}
-	return wrong
+	return violations
 }
 
 // applyChecker checks each step of each replica. All of them must make the same changes in the same order.

@@ -67,7 +67,8 @@ func (x *request) String() string {
 	if x.acks > 0 {
 		verb += fmt.Sprint(" ack ", x.acks)
 	}
-	s := fmt.Sprintf("%s %s gate %d at %s (%v to %v): %s", verb, x.plate, x.gate, x.node.Name(), x.begin.Format("04:05.000"), x.end.Format("04:05.000"), answer)
+	begin, end := x.begin.Format("04:05.000"), x.end.Format("04:05.000")
+	s := fmt.Sprintf("%s %s gate %d at %s (%v to %v): %s", verb, x.plate, x.gate, x.node.Name(), begin, end, answer)
 	if len(x.dots) > 0 {
 		s += fmt.Sprint(" ", x.dots)
 	}

@@ -55,7 +55,8 @@ func (s *sim) failf(rule, format string, args ...any) {
 func (s *sim) observe(n *testNode) {
 	n.ObserveLot(func() { s.lastFull.Store(time.Now().UnixNano()) })
 	n.Bus.Member.Attach(func(e event.MemberChanged) {
-		if n.hasListed.Store(e.Host.Node, true); e.Status == string(member.Alive) {
+		n.hasListed.Store(e.Host.Node, true)
+		if e.Status == string(member.Alive) {
 			s.met.Store([2]lot.Host{n.Self, e.Host}, true)
 		}
 		if s.pace == calm && e.Transition == event.Lost && !n.isEnding.Load() && !s.isTearingDown.Load() {
@@ -67,14 +68,19 @@ func (s *sim) observe(n *testNode) {
 	})
 	owners := make(map[lot.GateID]lot.Host)
 	n.Bus.Applied.Attach(func(a event.Applied) {
-		if s.isRaft() && !s.isDead(n) && s.applied.check(n.Name(), owners, a) {
+		if !s.isRaft() || s.isDead(n) {
+			return
+		}
+		opensAnother := s.applied.check(n.Name(), owners, a)
+		if opensAnother {
 			s.note(twoLots)
 		}
 	})
 	var term uint64
 	event.On[news.GroupChanged](n.Bus).Attach(func(g news.GroupChanged) {
 		// Only a founder gets from no term to the first one; all others hear of a group after its first election.
-		if term == 0 && (g.Term == 1 || g.Term == 2 && g.Leader == n.Name()) && !s.isDead(n) {
+		isNewGroup := g.Term == 1 || (g.Term == 2 && g.Leader == n.Name())
+		if term == 0 && isNewGroup && !s.isDead(n) {
 			s.checkBootstrap(n)
 		}
 		term = g.Term
@@ -100,8 +106,12 @@ func (s *sim) checkBootstrap(founder *testNode) {
 
 // commonEntries returns the entries that all the nodes have.
 func commonEntries(nodes []*testNode) []crdt.Dot {
-	return slices.DeleteFunc(slices.Concat(slices.Collect(maps.Values(nodes[0].EntryDots()))...), func(d crdt.Dot) bool {
-		return !every(nodes, func(n *testNode) bool { return n.Version().Contains(d) })
+	var entries []crdt.Dot
+	for _, dots := range nodes[0].EntryDots() {
+		entries = append(entries, dots...)
+	}
+	return filter(entries, func(d crdt.Dot) bool {
+		return every(nodes, func(n *testNode) bool { return n.Version().Contains(d) })
 	})
 }
 
@@ -132,7 +142,7 @@ func (s *sim) confirmations(n *testNode) map[lot.Host]crdt.Version {
 // Under crdt, a node doesn't warn of a loss if a running member has confirmed its whole lot before the leave. The model of
 // the lot checks the opposite: it forgives the loss of a vehicle only after a warning.
 func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
-	if s.pace == overlapping || n.warnings.count("left before another node had everything") == 0 {
+	if s.pace == overlapping || !n.warnedOfLoss() {
 		return
 	}
 	for _, o := range s.running() {
@@ -148,9 +158,13 @@ func (s *sim) checkJoin(n *testNode) {
 	if !s.within(recoveryTimeout*2/3, func() bool { return len(n.Members()) > 1 }) {
 		s.failf("join", "nobody has found %s", n.Name())
 	}
-	worst, others := s.faults.worst(), slices.DeleteFunc(s.running(), func(o *testNode) bool { return o == n })
-	if worst.Cut || worst.Delay > maxDelay || len(s.faults.awake()) < len(s.faults.nodes) || !every(others, hasResident) ||
-		s.isRaft() && (s.mayLackLot() || len(s.stopped()) > 0) {
+	worst := s.faults.worst()
+	others := filter(s.running(), func(o *testNode) bool { return o != n })
+	isImpaired := worst.Cut || worst.Delay > maxDelay || s.faults.isAnyPaused()
+	if isImpaired || !every(others, hasResident) {
+		return
+	}
+	if s.isRaft() && (s.mayLackLot() || len(s.stopped()) > 0) {
 		return
 	}
 	if !s.within(recoveryTimeout, func() bool { return hasResident(n) && n.hasPeers() }) {
@@ -167,12 +181,14 @@ func (s *sim) checkBusy() {
 		return len(recent) == 10
 	})
 	time.Sleep(s.maxLatency())
-	if !slices.ContainsFunc(recent, func(payload []byte) bool {
-		return len(slices.DeleteFunc(s.running(), func(n *testNode) bool {
+	wasPushedToAll := func(payload []byte) bool {
+		direct := filter(s.running(), func(n *testNode) bool {
 			route, _ := n.Agent.Route(func(p []byte) bool { return bytes.Equal(p, payload) })
-			return route.Hops != 1
-		})) > 8
-	}) {
+			return route.Hops == 1
+		})
+		return len(direct) > 8
+	}
+	if !slices.ContainsFunc(recent, wasPushedToAll) {
 		s.failf("busy", "no recent change has reached more than eight nodes in one hop")
 	}
 }
@@ -182,7 +198,9 @@ func (s *sim) checkStep() {
 	nodes := s.running()
 	digest, seen := nodes[0].DigestAndVersion()
 	for _, n := range nodes[1:] {
-		if d, v := n.DigestAndVersion(); d != digest && v.Covers(seen) && seen.Covers(v) {
+		d, v := n.DigestAndVersion()
+		isSameVersion := v.Covers(seen) && seen.Covers(v)
+		if isSameVersion && d != digest {
 			s.failf("replicas", "%s and %s have the same version, but the digests %v and %v", nodes[0].Name(), n.Name(), digest, d)
 		}
 	}
@@ -197,13 +215,15 @@ func (s *sim) checkStep() {
 // After the last heal, all running nodes are one cluster with one lot, in which each gate runs once. Where steps overlap,
 // nodes may know different faults, so a user types heal at each node that still applies one.
 func (s *sim) checkRecovery() {
-	since, limit := time.Now(), recoveryTimeout+stableFor
+	since := time.Now()
+	limit := recoveryTimeout + stableFor
 	if len(s.stopped()) > 0 && s.isRaft() && s.disk != "none" {
 		limit += time.Minute // the leader waits that long for a voter with a disk, before it gives the vote to a new node
 	}
-	if !s.within(limit, func() bool {
+	recovered := s.within(limit, func() bool {
 		for _, n := range s.running() {
-			if n.host.Freeze(false); s.pace == overlapping && n.Life.IsReady() && len(n.InForce()) > 0 {
+			n.host.Freeze(false)
+			if s.pace == overlapping && n.Life.IsReady() && len(n.InForce()) > 0 {
 				s.healSelected(n.Name(), node.Selection{All: true})
 				s.pending.Wait()
 				since = time.Now()
@@ -212,8 +232,12 @@ func (s *sim) checkRecovery() {
 		if !s.isRecovered() {
 			since = time.Now()
 		}
-		return time.Since(since) > stableFor+2*s.syncTime || s.pace == calm && time.Since(since) > 0
-	}) {
+		if s.pace == calm {
+			return time.Since(since) > 0
+		}
+		return time.Since(since) > stableFor+2*s.syncTime
+	})
+	if !recovered {
 		s.failf("recovery", "the nodes do not agree")
 		s.t.FailNow()
 	}
@@ -222,10 +246,16 @@ func (s *sim) checkRecovery() {
 func (s *sim) isRecovered() bool {
 	nodes := s.running()
 	isOneCluster := s.allListAlive(len(nodes)) && every(nodes, func(n *testNode) bool { return every(nodes, n.hasInView) })
-	if !isOneCluster || s.mayLackLot() {
-		return isOneCluster && every(nodes, func(n *testNode) bool { return n.Life.IsReady() })
+	if !isOneCluster {
+		return false
 	}
-	if !every(nodes, isReady) || !s.converged() || s.isRaft() && !s.isGroupHealthy() {
+	if s.mayLackLot() {
+		return every(nodes, func(n *testNode) bool { return n.Life.IsReady() })
+	}
+	if !every(nodes, isReady) || !s.converged() {
+		return false
+	}
+	if s.isRaft() && !s.isGroupHealthy() {
 		return false
 	}
 	_, isEachOnce := s.gatesPerNode()
@@ -242,63 +272,77 @@ func wantedVoters(nodes int) int {
 // isGroupHealthy reports whether all running nodes are ready and in one group, in which as many of them vote as should. The
 // list of voters alone is not enough. It shows a new voter at once, but the dead voter counts until the new one is ready.
 func (s *sim) isGroupHealthy() bool {
-	nodes, voters, leaders := s.running(), 0, make(map[string]bool)
+	nodes := s.running()
+	want := wantedVoters(len(nodes))
+	isAllUp := len(s.stopped()) == 0
+	voters := 0
+	leaders := make(map[string]bool)
 	for _, n := range nodes {
 		if !isReady(n) {
 			return false
 		}
 		g := n.Status().Group
-		if len(s.stopped()) == 0 && (len(g.Voters) != wantedVoters(len(nodes)) || len(g.Voters)+len(g.Learners) != len(nodes)) {
+		isConfigured := len(g.Voters) == want && len(g.Voters)+len(g.Learners) == len(nodes)
+		if isAllUp && !isConfigured {
 			return false
 		}
-		if leaders[g.Leader] = true; g.IsVoter {
+		leaders[g.Leader] = true
+		if g.IsVoter {
 			voters++
 		}
 	}
-	return (voters == wantedVoters(len(nodes)) || len(s.stopped()) > 0) && len(leaders) == 1 && !leaders[""]
+	if isAllUp && voters != want {
+		return false
+	}
+	return len(leaders) == 1 && !leaders[""]
 }
 
 // After a recovery, the lot fits the answers that users got.
 func (s *sim) checkPhase() {
 	nodes := s.running()
-	var wrong []string
+	var violations []string
 	if s.isRaft() {
-		wrong = s.checkRaft()
+		violations = s.checkRaft()
 	} else {
 		now := nodes[0].EntryDots()
-		wrong = s.lot.checkAgreed(now, nodes[0].Version(), nodes[0].Spaces(), nodes[0].Gates())
+		violations = s.lot.checkAgreed(now, nodes[0].Version(), nodes[0].Spaces(), nodes[0].Gates())
 		if !every(nodes, func(n *testNode) bool { return maps.EqualFunc(now, n.EntryDots(), sameDots) }) {
-			wrong = append(wrong, "the nodes have the same digest, but different lots")
+			violations = append(violations, "the nodes have the same digest, but different lots")
 		}
 	}
-	for _, text := range wrong {
+	for _, text := range violations {
 		s.failf("answers", "%s", text)
 	}
 	s.checkVerdict(pick(s.rand, nodes...))
 }
 
 // Under raft, each node changes the lot again, and all answers fit one order.
-func (s *sim) checkRaft() (wrong []string) {
+func (s *sim) checkRaft() (violations []string) {
 	for _, n := range s.running() {
-		if !s.mayLackLot() && !s.within(10*time.Second, func() bool {
+		write := func() bool {
 			x := s.drawRequest()
-			x.node, x.byGate, x.out = n, false, n.has(x.plate)
+			x.node = n
+			x.byGate = false
+			x.out = n.has(x.plate)
 			s.send(x)
 			return x.accepted()
-		}) {
-			wrong = append(wrong, n.Name()+" confirms no change")
+		}
+		if !s.mayLackLot() && !s.within(10*time.Second, write) {
+			violations = append(violations, n.Name()+" confirms no change")
 		}
 		for i := range raftPlates {
 			s.pending.Go(func() { s.read(n, plate(i)) })
 		}
 	}
-	if s.pending.Wait(); s.is(twoLots) {
-		if s.disk != "none" || !s.is(logsGone) && !s.is(hiddenFault) && s.computers != classroom {
-			wrong = append(wrong, "the nodes have opened another lot, although they could find the first")
+	s.pending.Wait()
+	if s.is(twoLots) {
+		mayMissFirst := s.is(logsGone) || s.is(hiddenFault) || s.computers == classroom
+		if s.disk != "none" || !mayMissFirst {
+			violations = append(violations, "the nodes have opened another lot, although they could find the first")
 		}
-		return wrong
+		return violations
 	}
-	return slices.Concat(wrong, s.applied.errors(), s.answers.check())
+	return slices.Concat(violations, s.applied.errors(), s.answers.check())
 }
 
 // The verdict, which uses only the histories, finds no broken promise. It is inconclusive only if evidence is missing,
@@ -310,13 +354,15 @@ func (s *sim) checkVerdict(n *testNode) {
 	s.must(err)
 	for _, o := range s.exited {
 		_, hasMet := s.met.Load([2]lot.Host{n.Self, o.Self})
-		if r.Outcome == verdict.Kept && s.computers != oneComputer && o.Name() != n.Name() && hasMet && s.hasOwnChanges(o) {
+		isRemote := s.computers != oneComputer && o.Name() != n.Name()
+		if r.Outcome == verdict.Kept && isRemote && hasMet && s.hasOwnChanges(o) {
 			s.failf("verdict", "the verdict at %s is kept, although %v has ended with its history", n.Name(), o.Self)
 		}
 	}
 	for _, c := range r.Checks {
 		for _, f := range c.Findings {
-			if f.Level == verdict.Broken || f.Level == verdict.Inconclusive && !s.lacksEvidence(f.Text) {
+			isUnexplained := f.Level == verdict.Inconclusive && !s.lacksEvidence(f.Text)
+			if f.Level == verdict.Broken || isUnexplained {
 				s.failf("verdict", "%s is %s at %s: %s %v", c.Name, f.Level, n.Name(), f.Text, f.Events)
 			}
 		}
@@ -326,12 +372,13 @@ func (s *sim) checkVerdict(n *testNode) {
 // lacksEvidence reports whether the model knows why a finding is inconclusive: see "Missing evidence" in
 // docs/troubleshooting.md.
 func (s *sim) lacksEvidence(finding string) bool {
-	for cause, isKnown := range map[string]bool{
+	causes := map[string]bool{
 		"histor":                    s.is(historyGone) || s.is(recordGone),
 		"ran on":                    s.is(historyGone), // a gate, whose other owners may be missing
 		"a slow sync may have lost": s.has[powerCuts] && (s.disk == "slow" || s.has[hangs]),
 		"cannot judge this":         s.isRaft() && (s.is(hiddenFault) || s.is(logsGone) || s.disk == "slow"),
-	} {
+	}
+	for cause, isKnown := range causes {
 		if isKnown && strings.Contains(finding, cause) {
 			return true
 		}

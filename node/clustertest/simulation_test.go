@@ -27,9 +27,11 @@ var (
 )
 
 const (
-	phases, stepsPerPhase = 2, 8
-	// recoveryTimeout is the time in which a healed cluster must agree, and stableFor is how long it must keep agreeing.
-	recoveryTimeout, stableFor = 30 * time.Second, 2 * time.Second
+	phases        = 2
+	stepsPerPhase = 8
+
+	recoveryTimeout = 30 * time.Second // how long a healed cluster may take to converge
+	stableFor       = 2 * time.Second  // how long it must then stay converged
 )
 
 // Each seed draws a world (world_test.go), and then steps that break it (processsteps_test.go, faultsteps_test.go)
@@ -45,15 +47,19 @@ func TestSimulation(t *testing.T) {
 	}
 	first := testkit.SeedFrom(t, *simSeed)
 	for i := range uint64(cmp.Or(*simRounds, rounds)) {
-		t.Run(fmt.Sprintf("sim.seed=%d", first+i), func(t *testing.T) {
+		seed := first + i
+		t.Run(fmt.Sprintf("sim.seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
-			w := drawWorld(first + i)
-			if (testkit.Race || runtime.GOOS == "js") && *simSeed == 0 { // an hour or twelve nodes would take a minute here
-				w.idlesLong, w.isBusy, w.size = false, false, min(w.size, 5)
+			w := drawWorld(seed)
+			isSlowBuild := testkit.Race || runtime.GOOS == "js"
+			if isSlowBuild && *simSeed == 0 { // an idle hour or twelve nodes would take a minute of real time
+				w.idlesLong = false
+				w.isBusy = false
+				w.size = min(w.size, 5)
 			}
 			w.fastPushPull = w.fastPushPull || *simFastPushPull
 			t.Log("the world:", w.choices())
-			inLabWithSeed(t, first+i, func(_ *testing.T, l *lab) { newSim(l, w).run() })
+			inLabWithSeed(t, seed, func(_ *testing.T, l *lab) { newSim(l, w).run() })
 		})
 	}
 }
@@ -90,10 +96,18 @@ type sim struct {
 
 func newSim(l *lab, w world) *sim {
 	s := &sim{lab: l, world: w, began: time.Now(), lot: newCRDTModel()}
-	s.lot.shortLogs, s.faults.nodes, s.probes.arrived = w.shortLogs, make(map[string]*modelNode), make(map[string][]time.Time)
-	limit := map[string]time.Duration{"fast": 10 * time.Millisecond, "slow": time.Second}[w.disk]
-	s.syncTime = limit - s.upTo(limit)*3/4
+	s.lot.shortLogs = w.shortLogs
+	s.faults.nodes = make(map[string]*modelNode)
+	s.probes.arrived = make(map[string][]time.Time)
 	s.applied.digests = make(map[lot.ChangeID][16]byte)
+	var maxSync time.Duration
+	switch w.disk {
+	case "fast":
+		maxSync = 10 * time.Millisecond
+	case "slow":
+		maxSync = time.Second
+	}
+	s.syncTime = maxSync - s.upTo(maxSync)*3/4
 	s.addSlots()
 	l.beforeRun = func(n *testNode) {
 		if w.fastPushPull {
@@ -133,11 +147,12 @@ func (s *sim) drawStep() func(at string) {
 	}
 	all := []func(string){s.restart}
 	kinds := slices.Sorted(maps.Keys(byKind))
-	if s.hasJustKept && s.rand.IntN(4) > 0 {
+	if s.hasJustKept && !oneIn(s.rand, 4) {
 		kinds = []kind{leaves, kills, powerCuts, rolling}
 	}
 	s.hasJustKept = false
-	if s.choosesNames && (s.faults.worst().Cut || len(s.faults.awake()) < len(s.faults.nodes)) && s.slots[s.size].node == nil {
+	isAnySilent := s.faults.worst().Cut || s.faults.isAnyPaused()
+	if s.choosesNames && isAnySilent && s.slots[s.size].node == nil {
 		all = append(all, s.join, s.join, s.join)
 	}
 	for _, k := range kinds {
@@ -160,18 +175,23 @@ func (s *sim) run() {
 		for i := 0; i < stepsPerPhase && !s.t.Failed(); i++ {
 			s.restartExited()
 			s.sendRequests()
-			if s.isBusy && i == 0 {
+			switch {
+			case s.isBusy && i == 0:
 				s.burst()
 				s.checkBusy()
-			} else if s.has[bursts] && s.rand.IntN(4) == 0 || s.isBusy && s.rand.IntN(2) == 0 {
+			case s.has[bursts] && oneIn(s.rand, 4):
+				s.burst()
+			case s.isBusy && oneIn(s.rand, 2):
 				s.burst()
 			}
-			s.drawStep()(pick(s.rand, s.faults.awake()...))
+			step := s.drawStep()
+			at := pick(s.rand, s.faults.awake()...)
+			step(at)
 			s.checkStep()
 			gap := s.upTo(pick(s.rand, 0, 10*time.Millisecond, 500*time.Millisecond, 2*time.Second, 6*time.Second))
 			if s.idlesLong && phase == 0 && i == stepsPerPhase/2 {
 				gap = time.Hour + s.upTo(10*time.Minute)
-			} else if s.rand.IntN(50) == 0 && s.size <= 5 {
+			} else if oneIn(s.rand, 50) && s.size <= 5 {
 				gap = s.upTo(90 * time.Second)
 			}
 			s.sleep(gap)
@@ -200,10 +220,12 @@ func (s *sim) do(f func()) {
 // within reports whether a condition comes true in time. Slow disks add to the limit, because a group needs up to 20
 // syncs until it has all its voters.
 func (s *sim) within(limit time.Duration, holds func() bool) bool {
-	for end := time.Now().Add(limit + 20*s.syncTime); !holds(); time.Sleep(25 * time.Millisecond) {
-		if time.Now().After(end) {
+	deadline := time.Now().Add(limit + 20*s.syncTime)
+	for !holds() {
+		if time.Now().After(deadline) {
 			return false
 		}
+		time.Sleep(25 * time.Millisecond)
 	}
 	return true
 }
@@ -233,11 +255,13 @@ func (s *sim) healEverything() {
 // report prints the steps and the state of the nodes after a failure.
 func (s *sim) report() {
 	s.pending.Wait()
-	if s.isTearingDown.Store(true); !s.t.Failed() {
+	s.isTearingDown.Store(true)
+	if !s.t.Failed() {
 		return
 	}
 	for _, n := range s.running() {
-		if _, why := n.Readiness(); n.Life.IsReady() {
+		_, why := n.Readiness()
+		if n.Life.IsReady() {
 			s.logf("%s awaits %q, has %.6v, runs %v of %s, and lists %v; %+v; faults: %d",
 				n.Name(), why, n.Digest(), n.RunsHere(), n.gateEpochs(), n.Members(), n.Status().Group, len(n.InForce()))
 		} else {

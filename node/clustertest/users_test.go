@@ -28,20 +28,26 @@ func hasResident(n *testNode) bool { return n.has(resident) }
 
 // sendRequests makes users send requests to random nodes, shortly before, during and after the next step.
 func (s *sim) sendRequests() {
-	count, span := pick(s.rand, 5, 10, 30), pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
-	if s.pace == calm || s.isRaft() && s.pace == overlapping {
+	count := pick(s.rand, 5, 10, 30)
+	span := pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
+	if s.pace == calm || (s.isRaft() && s.pace == overlapping) {
 		count *= 3
 	}
 	for range count {
-		x, after, choice, isRead := s.drawRequest(), s.upTo(span), s.rand.Int(), s.isRaft() && s.rand.IntN(5) == 0
+		x := s.drawRequest()
+		after := s.upTo(span)
+		choice := s.rand.Int()
+		isRead := s.isRaft() && oneIn(s.rand, 5)
 		s.pending.Go(func() {
 			time.Sleep(after)
 			nodes := s.running()
+			inFlight := s.inFlight.Add(1)
 			defer s.inFlight.Add(-1)
-			if s.inFlight.Add(1) > maxInFlight || len(nodes) == 0 {
+			if inFlight > maxInFlight || len(nodes) == 0 {
 				return
 			}
-			if x.node = nodes[choice%len(nodes)]; isRead {
+			x.node = nodes[choice%len(nodes)]
+			if isRead {
 				s.read(x.node, x.plate)
 			} else {
 				s.send(x)
@@ -55,8 +61,10 @@ func (s *sim) sendRequests() {
 func (s *sim) burst() {
 	s.logf("a burst of writes begins")
 	for i := range 250 {
-		x, choice := s.drawRequest(), s.rand.Int()
-		x.byGate, x.acks = false, 0
+		x := s.drawRequest()
+		x.byGate = false
+		x.acks = 0
+		choice := s.rand.Int()
 		s.pending.Go(func() {
 			time.Sleep(time.Duration(i) * 8 * time.Millisecond)
 			if nodes := s.running(); len(nodes) > 0 {
@@ -70,20 +78,27 @@ func (s *sim) burst() {
 
 func (s *sim) drawRequest() *request {
 	r := s.rand
-	x := &request{out: r.IntN(5) < 2, gate: lot.GateID(1 + r.IntN(4)), byGate: r.IntN(2) == 0}
+	x := &request{
+		out:    r.IntN(5) < 2,
+		gate:   lot.GateID(1 + r.IntN(4)),
+		byGate: oneIn(r, 2),
+	}
 	switch {
 	case s.isRaft():
 		x.plate = plate(r.IntN(raftPlates))
 		return x
-	case r.IntN(4) == 0: // a few plates that all users fight over
+	case oneIn(r, 4): // a few plates that all users fight over
 		x.plate = plate(r.IntN(4))
-	case x.out: // preferably a recent plate
-		x.plate, x.exclusive = lot.Plate(fmt.Sprint("ONE ", s.entered-min(r.IntN(s.entered+1), r.IntN(s.entered+1)))), true
+	case x.out:
+		age := min(r.IntN(s.entered+1), r.IntN(s.entered+1)) // favour recent plates
+		x.plate = lot.Plate(fmt.Sprint("ONE ", s.entered-age))
+		x.exclusive = true
 	default:
 		s.entered++
-		x.plate, x.exclusive = lot.Plate(fmt.Sprint("ONE ", s.entered)), true
+		x.plate = lot.Plate(fmt.Sprint("ONE ", s.entered))
+		x.exclusive = true
 	}
-	if s.pace != calm && r.IntN(5) == 0 {
+	if s.pace != calm && oneIn(r, 5) {
 		x.acks = 1 + r.IntN(3)
 	} else if s.ledger == "ack" {
 		x.acks = 1
@@ -96,10 +111,12 @@ func (s *sim) send(x *request) {
 	ctx, cancel := context.WithTimeout(node.WithAck(s.t.Context(), x.acks), 20*time.Second)
 	defer cancel()
 	n := x.node
-	if n.Life.Await(ctx) != nil || n.isEnding.Load() {
+	if err := n.Life.Await(ctx); err != nil || n.isEnding.Load() {
 		return
 	}
-	x.begin, x.before, x.gateCounts[0] = time.Now(), n.Traces(x.plate), n.Gates()
+	x.begin = time.Now()
+	x.before = n.Traces(x.plate)
+	x.gateCounts[0] = n.Gates()
 	x.wasFull = slices.ContainsFunc(s.living(), func(n *testNode) bool { return n.Spaces().Free() == 0 })
 	s.lot.addRequest(x)
 	end := s.answers.begin(x.plate, x.out)
@@ -114,7 +131,10 @@ func (s *sim) send(x *request) {
 	}
 	s.lot.mu.Lock()
 	defer s.lot.mu.Unlock()
-	x.end, x.after, x.gateCounts[1], x.err = time.Now(), n.Traces(x.plate), n.Gates(), err
+	x.end = time.Now()
+	x.after = n.Traces(x.plate)
+	x.gateCounts[1] = n.Gates()
+	x.err = err
 	x.wasFull = x.wasFull || s.lastFull.Load() >= x.begin.UnixNano()
 	x.answered = !s.isDead(n) && ctx.Err() == nil // nobody hears the answer of a dead process
 	if s.isRaft() {
@@ -132,17 +152,22 @@ func (s *sim) read(n *testNode, p lot.Plate) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 	defer cancel()
 	end := s.answers.begin(p, false)
-	if n.CatchUp(ctx) == nil && !s.isDead(n) {
-		answer := map[bool]lot.Code{true: lot.Present, false: lot.Absent}[n.has(p)]
-		end(answer)
-		s.logf("  read %s at %s: %s", p, n.Name(), answer)
+	if err := n.CatchUp(ctx); err != nil || s.isDead(n) {
+		return
 	}
+	answer := lot.Absent
+	if n.has(p) {
+		answer = lot.Present
+	}
+	end(answer)
+	s.logf("  read %s at %s: %s", p, n.Name(), answer)
 }
 
 // replicasWith returns how many processes, including crashed ones, have the most widespread of some changes.
 func (s *sim) replicasWith(dots []crdt.Dot) (most int) {
 	for _, d := range dots {
-		most = max(most, len(slices.DeleteFunc(s.processes(), func(n *testNode) bool { return !n.Version().Contains(d) })))
+		holders := filter(s.processes(), func(n *testNode) bool { return n.Version().Contains(d) })
+		most = max(most, len(holders))
 	}
 	return most
 }
@@ -165,16 +190,20 @@ func (s *sim) try(at, text string, run func(context.Context, *testNode) error) {
 }
 
 func (s *sim) changeSetting(at string) {
-	isSpaces, name, v, set := true, "spaces", 1+s.rand.IntN(60), (*testNode).SetSpaces
-	if s.rand.IntN(3) == 0 {
-		isSpaces, name, v, set = false, "gates", 1+s.rand.IntN(6), (*testNode).SetGates
+	name, set := "spaces", (*testNode).SetSpaces
+	v := 1 + s.rand.IntN(60)
+	if oneIn(s.rand, 3) {
+		name, set = "gates", (*testNode).SetGates
+		v = 1 + s.rand.IntN(6)
 	}
-	s.lot.addSetting(isSpaces, v)
+	s.lot.addSetting(name == "spaces", v)
 	s.try(at, fmt.Sprint("set ", name, " ", v), func(ctx context.Context, n *testNode) error { return set(n, ctx, v) })
 }
 
 func (s *sim) moveGates(at string) {
-	switch g, to := lot.GateID(1+s.rand.IntN(4)), s.shuffled()[0]; s.rand.IntN(4) {
+	g := lot.GateID(1 + s.rand.IntN(4))
+	to := s.shuffled()[0]
+	switch s.rand.IntN(4) {
 	case 0:
 		s.try(at, fmt.Sprint("gate ", g, " crash"), func(ctx context.Context, n *testNode) error { return n.Crash(ctx, g) })
 	case 1:

@@ -74,6 +74,9 @@ const (
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
+// oneIn returns true with probability 1/n.
+func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
+
 func drawWorld(seed uint64) world {
 	r := rand.New(rand.NewPCG(seed, 100))
 	w := world{
@@ -83,22 +86,28 @@ func drawWorld(seed uint64) world {
 		size:      pick(r, 2, 3, 3, 4, 5, 5),
 		computers: pick(r, oneComputer, oneComputer, classroom, pods),
 		profile:   pick(r, node.Laptop, node.LAN),
-		shortLogs: r.IntN(2) == 0,
+		shortLogs: oneIn(r, 2),
 		has:       make(map[kind]bool),
 		idlesLong: seed%64 == 8,
 		isBusy:    seed%50 == 9,
 	}
-	if r.IntN(25) == 0 {
+	if oneIn(r, 25) {
 		w.size = 12 // each node watches only a few others
 	}
 	if w.idlesLong { // in any other world, the hour would take too long
-		w.pace, w.ledger, w.size, w.computers, w.profile = stepwise, "gossip", 3, oneComputer, node.LAN
+		w.pace = stepwise
+		w.ledger = "gossip"
+		w.size = 3
+		w.computers = oneComputer
+		w.profile = node.LAN
 	}
 	if w.isBusy {
-		w.ledger, w.size = "gossip", 12
+		w.ledger = "gossip"
+		w.size = 12
 	}
 	if w.pace == calm {
-		w.size, w.disk = max(w.size, 3), pick(r, "none", "fast")
+		w.size = max(w.size, 3)
+		w.disk = pick(r, "none", "fast")
 	}
 	isImpossible := map[kind]bool{
 		powerCuts: w.disk == "none",
@@ -110,16 +119,33 @@ func drawWorld(seed uint64) world {
 	for _, k := range []kind{
 		joins, leaves, kills, powerCuts, hangs, rolling, pauses, cuts, badLinks, outages, keeps, clocks, gateMoves, settings, logLosses,
 	} {
-		isOption := k == keeps || k == logLosses // it matters only together with two other kinds
-		w.has[k] = (r.IntN(2) == 0 || isOption && r.IntN(2) == 0 || k == cuts && w.idlesLong) && !isImpossible[k]
+		isEnabled := oneIn(r, 2)
+		isOption := k == keeps || k == logLosses
+		if isOption && !isEnabled { // a second chance, since an option matters only in combination with two other kinds
+			isEnabled = oneIn(r, 2)
+		}
+		if k == cuts && w.idlesLong {
+			isEnabled = true
+		}
+		w.has[k] = isEnabled && !isImpossible[k]
 		if w.pace == calm {
 			w.has[k] = k == joins || k == leaves
 		}
 	}
-	w.choosesNames = w.computers == classroom && r.IntN(4) > 0 || w.computers == oneComputer && r.IntN(3) == 0
-	w.has[bursts] = w.isBusy || w.ledger == "gossip" && r.IntN(2) == 0
-	// Calm worlds get it most often, because only they forbid every false report of a failure.
-	wantsFastPushPull := r.IntN(4) == 0 || w.pace == calm && r.IntN(3) > 0
+	switch w.computers {
+	case classroom:
+		w.choosesNames = !oneIn(r, 4)
+	case oneComputer:
+		w.choosesNames = oneIn(r, 3)
+	}
+	w.has[bursts] = w.isBusy
+	if w.ledger == "gossip" && !w.isBusy {
+		w.has[bursts] = oneIn(r, 2)
+	}
+	wantsFastPushPull := oneIn(r, 4)
+	if w.pace == calm && !wantsFastPushPull { // favour calm worlds, the only ones that catch every false failure report
+		wantsFastPushPull = !oneIn(r, 3)
+	}
 	w.fastPushPull = wantsFastPushPull && !w.idlesLong && !w.isBusy
 	return w
 }
@@ -139,7 +165,11 @@ func (w world) choices() []string {
 	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t fast-push-pull=%t",
 		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames, w.fastPushPull))
 	for _, k := range slices.Sorted(maps.Keys(w.has)) {
-		all = append(all, map[bool]string{true: "+", false: "-"}[w.has[k]]+string(k))
+		sign := "-"
+		if w.has[k] {
+			sign = "+"
+		}
+		all = append(all, sign+string(k))
 	}
 	return all
 }
@@ -166,8 +196,10 @@ func TestWorldsCoverAllPairs(t *testing.T) {
 		t.Error("the world does not follow the seed")
 	}
 	counts := countPairs(1500)
-	for _, pair := range slices.SortedFunc(maps.Keys(countPairs(20000)), func(a, b [2]string) int { return counts[a] - counts[b] }) {
-		if t.Logf("%4d worlds have %v", counts[pair], pair); counts[pair] == 0 {
+	rarestFirst := func(a, b [2]string) int { return counts[a] - counts[b] }
+	for _, pair := range slices.SortedFunc(maps.Keys(countPairs(20000)), rarestFirst) {
+		t.Logf("%4d worlds have %v", counts[pair], pair)
+		if counts[pair] == 0 {
 			t.Fail()
 		}
 	}
