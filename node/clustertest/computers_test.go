@@ -15,25 +15,25 @@ import (
 	"parking/node/lab/history"
 )
 
-// The ports of one slot differ by multiples of portStride.
+// A slot's ports are congruent modulo portStride.
 const firstPort, portStride = 7000, 20
 
-// A slot is a node of the simulation, with all that outlives its processes.
+// A slot holds what a simulated node keeps across restarts.
 type slot struct {
 	name       string
 	port       int
-	node       *testNode     // the latest process, which may have ended; nil before the first
-	model      *modelNode    // of that process
-	doomed     chan struct{} // closes when that process obeys kill-node
+	node       *testNode     // latest process, possibly dead; nil before the first launch
+	model      *modelNode    // that process's entry in faultModel
+	doomed     chan struct{} // closed when that process obeys kill-node
 	histories  *history.Memory
 	boots      int
 	disk       *disk.Memory
-	hangsUntil atomic.Int64 // until when syncs hang, in Unix nanoseconds
+	hangsUntil atomic.Int64 // fsync blocks until this time, in Unix nanoseconds
 }
 
 func (x *slot) remainingHang() time.Duration { return time.Until(time.Unix(0, x.hangsUntil.Load())) }
 
-// addSlots gives each node a disk, and each link a latency.
+// addSlots creates the slots and draws their disk and link latencies.
 func (s *sim) addSlots() {
 	var latency [portStride][portStride]time.Duration
 	limit := pick(s.rand, 0, s.maxLatency(), s.maxLatency())
@@ -56,17 +56,17 @@ func (s *sim) addSlots() {
 	s.net.Latency = func(from, to string) time.Duration { return latency[slotAt(from)][slotAt(to)] }
 }
 
-// slotAt returns the index of the slot with an address.
+// slotAt returns the index of the slot that owns addr.
 func slotAt(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() % portStride }
 
-// launch starts the next process of a node, and returns at once.
+// launch starts x's next process once the previous one has exited. It doesn't wait for readiness.
 func (s *sim) launch(x *slot) *testNode {
 	former := x.model
 	x.model = s.faults.start(x.name)
 	if x.node != nil {
 		s.within(time.Minute, func() bool { return len(x.node.done) > 0 && s.isDead(x.node) })
 		time.Sleep(x.remainingHang()) // a node can't start while its disk hangs
-		x.disk = x.disk.AfterKill()   // a sync that has stayed behind must not change it
+		x.disk = x.disk.AfterKill()   // detach from any fsync still in flight
 		changesAddress := s.computers == pods
 		if s.computers == oneComputer {
 			changesAddress = oneIn(s.rand, 3)
@@ -141,12 +141,12 @@ func (s *sim) updateDNS() {
 	s.dns.set(nil, all...)
 }
 
-// running returns the processes that the test has not told to end.
+// running returns the live processes that aren't shutting down, including paused ones.
 func (s *sim) running() []*testNode {
 	return filter(s.living(), func(n *testNode) bool { return !n.isEnding.Load() })
 }
 
-// stopped returns the nodes whose latest process the test has told to end.
+// stopped returns the slots whose latest process has exited or is shutting down.
 func (s *sim) stopped() []*slot {
 	return filter(s.slots, func(x *slot) bool { return x.node != nil && x.node.isEnding.Load() })
 }

@@ -11,33 +11,32 @@ import (
 	"parking/node/lab/fault"
 )
 
-// A faultModel says what the manual promises after a sequence of fault commands. It is one list in one place, so it
-// needs no messages.
+// A faultModel is a centralized reference implementation of the fault commands, as the manual specifies them.
 type faultModel struct {
-	nodes        map[string]*modelNode // only those that run or are paused
+	nodes        map[string]*modelNode // running or paused
 	faults       []*modelFault
-	isCatchingUp bool // an awake node may have missed something
+	isCatchingUp bool // an awake node may have missed a fault command
 }
 
-// asleep is the pause of a node whose computer sleeps. No node lists it, and no command ends it.
+// asleep is the modelNode.pause of a sleeping computer. Commands can neither list nor resume it.
 const asleep = "asleep"
 
 type modelNode struct {
-	pause   string // the command that has stopped the process, or ""
+	pause   string // the command that paused the process, asleep, or ""
 	pauser  *modelNode
-	until   time.Time // when the pause ends; zero if a user must end it
-	clock   string    // the command that has set the clock wrong, or ""
+	until   time.Time // when the pause expires; zero if never
+	clock   string    // the command that skewed the clock, or ""
 	offset  time.Duration
-	mayHave map[lot.Plate]bool // the entries for which there has been a way to this process
+	mayHave map[lot.Plate]bool // markers that could have reached this process; see checkMarkers
 }
 
 type modelFault struct {
 	links    map[fault.Link]fault.Effect
 	isKept   bool
-	missedBy map[*modelNode]bool // the processes that may not have learned of the fault yet
+	missedBy map[*modelNode]bool // processes that may not know of the fault yet
 }
 
-// awake returns the sorted names of the nodes that take commands.
+// awake returns the unpaused nodes, sorted.
 func (m *faultModel) awake() []string {
 	names := slices.Sorted(maps.Keys(m.nodes))
 	return filter(names, func(name string) bool { return m.nodes[name].pause == "" })
@@ -73,7 +72,7 @@ func (m *faultModel) heal(isHealed func(*modelFault, fault.Link) bool) {
 	})
 }
 
-// leaveOrRestart ends the faults that belong to the former process of a node.
+// leaveOrRestart clears a node's link faults, except those injected with --keep.
 func (m *faultModel) leaveOrRestart(name string) {
 	m.heal(func(f *modelFault, l fault.Link) bool { return !f.isKept && (l.From == name || l.To == name) })
 }
@@ -101,7 +100,7 @@ func (m *faultModel) start(name string) *modelNode {
 	return m.nodes[name]
 }
 
-// leave also ends the pauses that the process n has begun.
+// leave models a graceful exit, which also resumes the nodes that n paused.
 func (m *faultModel) leave(name string, n *modelNode) {
 	m.leaveOrRestart(name)
 	for _, other := range m.nodes {
@@ -112,7 +111,7 @@ func (m *faultModel) leave(name string, n *modelNode) {
 	}
 }
 
-// worst returns whether any link is cut, and the longest delay.
+// worst summarizes all links: whether any is cut, and the longest delay.
 func (m *faultModel) worst() (worst fault.Effect) {
 	for _, f := range m.faults {
 		for l := range f.links {
@@ -124,7 +123,7 @@ func (m *faultModel) worst() (worst fault.Effect) {
 	return worst
 }
 
-// effect returns what all faults do to a link. isEnforced is false unless a node at one end knows of a cut.
+// effect combines the faults on l. isEnforced reports whether there is a cut that at least one endpoint knows about.
 func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	for _, f := range m.faults {
 		own := f.links[l]
@@ -139,7 +138,7 @@ func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	return e, isEnforced
 }
 
-// propagate lets the entries travel over all links that no node cuts. A paused process gets them, too, in its sockets.
+// propagate spreads mayHave transitively over links with no enforced cut. Paused nodes count, since their sockets buffer data.
 func (m *faultModel) propagate() {
 	for range m.nodes {
 		for from, a := range m.nodes {
@@ -152,7 +151,7 @@ func (m *faultModel) propagate() {
 	}
 }
 
-// list returns the faults that are in force, in the form of describeListed.
+// list returns the expected output of "faults", in describeListed's format.
 func (m *faultModel) list() (all []string) {
 	for name, n := range m.nodes {
 		for _, command := range []string{n.pause, n.clock} {

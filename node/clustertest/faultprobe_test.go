@@ -21,18 +21,19 @@ import (
 )
 
 const (
-	// maxDelay is the longest delay of a link for which the manual promises that nodes work.
+	// maxDelay is the longest link delay that the manual promises to tolerate.
 	maxDelay = 400 * time.Millisecond
-	// catchUpTime is the time in which a node learns the faults that it has missed.
+	// catchUpTime is long enough for a node to learn of faults that it missed.
 	catchUpTime = 3 * time.Second
-	// stepTime is longer than a step with its checks, so that no pause ends in the middle of one.
+	// stepTime is an upper bound on a step and its checks.
 	stepTime = 40 * time.Second
 )
 
-// isSlow reports whether nodes may need longer to see each other again than a command waits.
+// isSlow reports whether link delays could make a command time out before nodes reconnect.
 func (s *sim) isSlow() bool { return s.faults.worst().Delay >= maxDelay }
 
-// sleep lets time pass. In a stepwise world, it then checks the faults, if all nodes have had time to catch up.
+// sleep sleeps for d, or longer to outlast any pause that could expire during the next step. In a stepwise world, it then
+// checks the faults if the nodes have had time to catch up.
 func (s *sim) sleep(d time.Duration) {
 	wake := time.Now().Add(d)
 	for range s.faults.nodes {
@@ -56,19 +57,19 @@ func (s *sim) sleep(d time.Duration) {
 	for _, f := range s.faults.faults {
 		maps.DeleteFunc(f.missedBy, func(n *modelNode, _ bool) bool { return n.pause == "" })
 	}
-	s.checkStep() // before faults, which would make the nodes exchange what they know
+	s.checkStep() // first, because checkLists makes the nodes sync their faults
 	s.checkLists()
 }
 
-// catchUp waits until all awake nodes know everything, because the node that knows most may be the next to go.
+// catchUp waits until every awake node knows all faults, in case the best-informed one is stopped next.
 func (s *sim) catchUp() {
 	if s.faults.isCatchingUp && s.pace == stepwise {
 		s.sleep(catchUpTime)
 	}
 }
 
-// probes finds out what crosses a link, without asking package fault. A probe is a packet with the label of a foreign
-// cluster, which memberlist logs when it has received it.
+// probes measures links independently of package fault. A probe is a packet with a foreign cluster label, which
+// memberlist logs on receipt.
 type probes struct {
 	mu      sync.Mutex
 	count   int
@@ -77,7 +78,7 @@ type probes struct {
 
 var probeLabel = regexp.MustCompile(`probe-\d+`)
 
-// Write receives the log of all nodes.
+// Write scans the nodes' logs for probes.
 func (p *probes) Write(line []byte) (int, error) {
 	if label := probeLabel.Find(line); label != nil {
 		p.mu.Lock()
@@ -87,14 +88,14 @@ func (p *probes) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A probeResult is what a link has done to one packet and to one call.
+// A probeResult is the fate of one packet and one RPC.
 type probeResult struct {
 	copies     int
 	delay      time.Duration // in whole milliseconds
 	isAnswered bool
 }
 
-// measure sends a packet and a call from one node to another, as its core does. It waits for both for the given time.
+// measure sends a probe and an RPC through from's own transport. It always waits out patience, so it sees duplicates.
 func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeResult) {
 	p.mu.Lock()
 	p.count++
@@ -119,8 +120,8 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeRes
 	return c
 }
 
-// checkLinks compares what crosses the links between the awake nodes with the model. While a node may not have learned
-// everything, it checks only the cuts.
+// checkLinks probes links between awake nodes and compares them with the model. While nodes are catching up, it checks
+// only enforced cuts.
 func (s *sim) checkLinks() {
 	var all sync.WaitGroup
 	for _, from := range s.someAwake() {
@@ -142,7 +143,7 @@ func (s *sim) checkLinks() {
 			}
 			all.Go(func() {
 				got := s.probes.measure(s.get(from), s.get(to), 10*time.Millisecond+3*roundTrip)
-				if roundTrip >= 2*maxDelay && want.isAnswered { // checkJoin judges such links
+				if roundTrip >= 2*maxDelay && want.isAnswered { // links this slow are left to checkJoin
 					got.isAnswered = true
 				}
 				packetLeaked := isCut && got.copies > 0
@@ -157,14 +158,14 @@ func (s *sim) checkLinks() {
 	all.Wait()
 }
 
-// someAwake returns up to three awake nodes, because each costs a check a TLS handshake with all others.
+// someAwake samples up to three awake nodes, because checking one costs a TLS handshake with every other.
 func (s *sim) someAwake() []string {
 	names := filter(s.shuffled(), func(name string) bool { return s.faults.nodes[name].pause == "" })
 	return names[:min(len(names), 3)]
 }
 
-// checkMarkers enters a marker at each awake node under crdt, and checks the node's clock by the time of that entry. No
-// node may have a marker that would have had to cross a cut.
+// checkMarkers checks that no marker vehicle has crossed a cut. Under the CRDT, it then parks a new marker at each awake
+// node and uses its timestamp to check the node's clock.
 func (s *sim) checkMarkers() {
 	s.faults.propagate()
 	defer s.faults.propagate()
@@ -194,7 +195,7 @@ func (s *sim) checkMarkers() {
 	}
 }
 
-// checkSides checks that the command partition gives a side to each of the names, and to no node that has ended.
+// checkSides checks that "partition" assigns a side to each of names, and to no dead node.
 func (s *sim) checkSides(at string, groups [][]string, names []string) {
 	sides, err := s.get(at).Sides(s.t.Context(), groups)
 	got := slices.Concat(sides...)
@@ -205,7 +206,7 @@ func (s *sim) checkSides(at string, groups [][]string, names []string) {
 	}
 }
 
-// checkProcesses compares the processes and their clocks with the model.
+// checkProcesses checks that exactly the nodes that the model has paused are frozen.
 func (s *sim) checkProcesses() {
 	for name, n := range s.faults.nodes {
 		isFrozen := s.get(name).host.IsFrozen()
@@ -216,7 +217,7 @@ func (s *sim) checkProcesses() {
 	}
 }
 
-// checkLists compares the answer to the command faults at each awake node with the model.
+// checkLists compares the output of "faults" with the model, on a sample of nodes.
 func (s *sim) checkLists() {
 	for _, name := range s.someAwake() {
 		all, err := s.get(name).Faults(s.t.Context())
@@ -234,7 +235,6 @@ func (s *sim) checkLists() {
 	}
 }
 
-// describeListed describes a fault by its links and its nodes.
 func describeListed(f node.FaultState) string {
 	if f.Node != "" {
 		return f.What + " on " + f.On[0]

@@ -14,14 +14,14 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// shuffled returns the names of the nodes that run or are paused, in a random order.
+// shuffled returns the running and paused nodes in random order.
 func (s *sim) shuffled() []string {
 	names := slices.Sorted(maps.Keys(s.faults.nodes))
 	s.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	return names
 }
 
-// command gives a fault command at a node. It may fail only where steps overlap, and never for its values.
+// command runs a fault command at a node. An error fails the test unless steps overlap; a range error always does.
 func (s *sim) command(at, text string, run func(context.Context, *testNode) error) {
 	s.logf("%s> %s", at, text)
 	n := s.get(at)
@@ -40,7 +40,7 @@ func (s *sim) command(at, text string, run func(context.Context, *testNode) erro
 	})
 }
 
-// missedCommand does the same as command. Sometimes it cuts the real network of another node meanwhile, and returns its name.
+// missedCommand is like command, but sometimes unplugs another node for the duration, so that it has to catch up later.
 func (s *sim) missedCommand(at, text string, run func(context.Context, *testNode) error) (unplugged string) {
 	other := pick(s.rand, s.faults.awake()...)
 	mayMiss := s.pace == stepwise && other != at && !s.faults.isCatchingUp
@@ -56,7 +56,7 @@ func (s *sim) missedCommand(at, text string, run func(context.Context, *testNode
 	return unplugged
 }
 
-// inject gives a command that injects a fault of links.
+// inject applies a link fault to both the cluster and the model.
 func (s *sim) inject(at, text string, links map[fault.Link]fault.Effect) {
 	if len(links) == 0 {
 		return
@@ -76,7 +76,6 @@ func (s *sim) inject(at, text string, links map[fault.Link]fault.Effect) {
 	s.faults.inject(links, isKept, unplugged)
 }
 
-// linksBetween returns the links from some nodes to others, with one effect.
 func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect {
 	links := make(map[fault.Link]fault.Effect)
 	for _, a := range from {
@@ -89,7 +88,7 @@ func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect
 	return links
 }
 
-// known returns the shuffled names of the nodes that a command typed at a node may name.
+// known returns, in random order, the nodes that a command typed at the given node can refer to.
 func (s *sim) known(at string) []string {
 	return filter(s.shuffled(), func(name string) bool { return s.knows(at, name) })
 }
@@ -132,7 +131,7 @@ func (s *sim) cutLinks(at string) {
 
 func (s *sim) degradeLinks(at string) {
 	e := pick(s.rand, []fault.Effect{{Dup: 1}, {Delay: 7 * time.Millisecond}, {Delay: maxDelay}, {Delay: maxDelay}}...)
-	if s.pace == overlapping { // no probe measures these links, so they may be random
+	if s.pace == overlapping { // checkLinks doesn't run in this world, so effects can be probabilistic
 		e.Drop = pick(s.rand, 0, 0.05+s.rand.Float64()/2)
 		e.Dup = pick(s.rand, 0, s.rand.Float64()/2)
 		e.Delay = time.Millisecond + s.upTo(pick(s.rand, 0, maxDelay, maxDelay, 4*time.Second))
@@ -141,7 +140,7 @@ func (s *sim) degradeLinks(at string) {
 	s.link(at, e)
 }
 
-// link gives an effect to one link, to all links of a node, or to all links; in one direction or in both.
+// link applies e to one link, one node's links or all links, in one direction or both.
 func (s *sim) link(at string, e fault.Effect) {
 	names := s.known(at)
 	first, last := names[:1], names[len(names)-1:]
@@ -176,7 +175,8 @@ func (s *sim) heal(at string) {
 }
 
 func (s *sim) healSelected(at string, which node.Selection) {
-	// Excluded: "late reunion". If cuts remain, their ends gossip that each other is dead, and lan refutes that slowly.
+	// After a partial heal, nodes across the remaining cuts keep declaring each other dead. The LAN profile is slow to
+	// refute that, so tolerate a late reunion.
 	refutesSlowly := s.profile == node.LAN && s.faults.worst().Cut && !which.All
 	mayStayApart := s.isSlow() || refutesSlowly
 	text := fmt.Sprintf("heal %+v", which)
@@ -198,7 +198,7 @@ func (s *sim) healSelected(at string, which node.Selection) {
 	s.faults.healSelected(which)
 }
 
-// pause gives the command pause, or lets a computer sleep.
+// pause freezes a node, either with the "pause" command or by putting its computer to sleep.
 func (s *sim) pause(at string) {
 	s.catchUp()
 	name := pick(s.rand, s.faults.awake()...)
@@ -238,7 +238,7 @@ func (s *sim) pause(at string) {
 	}
 }
 
-// resume ends a pause by the command, or as the shell's fg does.
+// resume wakes one paused node, either with the "resume" command or externally, like the shell's fg.
 func (s *sim) resume(at string) {
 	for _, name := range s.shuffled() {
 		switch n := s.faults.nodes[name]; {
@@ -272,7 +272,7 @@ func (s *sim) setClock(at string) {
 	}
 }
 
-// unplug cuts the real network between some nodes and the others, which blocks fault commands, too.
+// unplug partitions the underlying network for a while. Unlike an injected partition, this blocks fault commands too.
 func (s *sim) unplug(string) {
 	names := s.shuffled()
 	count := pick(s.rand, 1, 1+s.rand.IntN(len(names)))
@@ -288,7 +288,7 @@ func (s *sim) unplug(string) {
 	})
 }
 
-// congest slows the whole real network.
+// congest delays all traffic on the underlying network for a while.
 func (s *sim) congest(string) {
 	delay := time.Millisecond + s.upTo(maxDelay)
 	s.net.SetDelay(delay)
@@ -296,7 +296,7 @@ func (s *sim) congest(string) {
 	s.trackHiddenFault(fmt.Sprint("messages take ", delay), span, func() { s.net.SetDelay(200 * time.Microsecond) })
 }
 
-// trackHiddenFault records a fault of which the nodes cannot know, and calls end after a while.
+// trackHiddenFault records a fault that no command injected, and calls end after span.
 func (s *sim) trackHiddenFault(what string, span time.Duration, end func()) {
 	recordEnd := s.recordFault(fmt.Sprint(what, " for ", span))
 	s.pending.Go(func() {
@@ -306,7 +306,7 @@ func (s *sim) trackHiddenFault(what string, span time.Duration, end func()) {
 	})
 }
 
-// recordFault writes the start of such a fault into the histories of all ready nodes. The result records its end.
+// recordFault writes a hidden fault into every ready node's history. Call end when the fault is over.
 func (s *sim) recordFault(what string) (end func()) {
 	s.logf("%s", what)
 	s.note(hiddenFault)

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// On one computer, a node that has started without the lot while another one has it is not ready, and replaces no saved lot.
+// A node that is missing the lot while a neighbour on its computer has it must not be ready. A CRDT node must also
+// consider itself cut off, which keeps it from overwriting a saved lot.
 func (s *sim) checkMissingLot(n *testNode) {
 	if s.computers != oneComputer || s.disk != "none" || s.mayLackLot() {
 		return
@@ -25,7 +26,7 @@ func (s *sim) checkMissingLot(n *testNode) {
 	}
 }
 
-// A node advises heal only while there is something to heal.
+// A node must not suggest "heal" when there is nothing to heal.
 func (s *sim) checkAdvice() {
 	if !s.faults.isHealed() {
 		return

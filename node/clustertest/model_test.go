@@ -15,20 +15,20 @@ func sameDots(a, b []crdt.Dot) bool {
 	return len(a) == len(b) && every(a, func(d crdt.Dot) bool { return slices.Contains(b, d) })
 }
 
-// crdtModel is a simple model of the lot. It knows what was in the lot when all nodes last agreed, and
-// the answers that users got since then. It uses nothing but what a user could read at a node.
+// A crdtModel is the oracle for the CRDT ledger. It holds a checkpoint, the state on which all nodes last agreed, and the
+// requests since. It relies only on what a user could observe.
 type crdtModel struct {
 	mu            sync.Mutex
 	requests      []*request
-	agreedLot     map[lot.Plate][]crdt.Dot // what was in the lot when all nodes last agreed
-	lost          map[crdt.Dot]bool        // entries of agreedLot that are lost because all nodes that had them have ended
-	agreedVersion crdt.Version             // the version that all nodes had when they last agreed
-	shortLogs     bool                     // nodes keep only a few changes in their logs
-	startedApart  atomic.Bool              // since then, a node may have started without agreedLot
-	lostExits     bool                     // agreedVersion is lost, so Serf may repeat an old entry to nodes that lack its exit
-	departed      map[crdt.Dot]bool        // entries that have left the lot
+	agreedLot     map[lot.Plate][]crdt.Dot // live entries at the checkpoint
+	lost          map[crdt.Dot]bool        // entries of agreedLot that died with their last replica
+	agreedVersion crdt.Version             // version vector at the checkpoint
+	shortLogs     bool                     // see world.shortLogs
+	startedApart  atomic.Bool              // a node may have started without agreedLot in this phase
+	lostExits     bool                     // no survivor covers agreedVersion, so Serf may replay an entry without its exit
+	departed      map[crdt.Dot]bool        // entries removed in earlier phases
 
-	spaces, gates []int // possible values: the last agreed one, and each one set since then
+	spaces, gates []int // allowed values: the checkpoint's, and any set since
 	violations    []string
 }
 
@@ -52,7 +52,7 @@ func (m *crdtModel) addRequest(x *request) {
 	m.requests = append(m.requests, x)
 }
 
-// checkAnswer compares the answer to x with the changes that the answering node shows. The caller holds m.mu.
+// checkAnswer checks x's response against its node's replica. The caller must hold m.mu.
 func (m *crdtModel) checkAnswer(x *request) {
 	if !x.answered {
 		return
@@ -120,16 +120,15 @@ func (m *crdtModel) checkFailure(x *request) {
 		m.failf("refused because of its gate, but the lot had %v gates: %v", x.gateCounts, x)
 	case code == lot.Full && (!x.byGate || x.out || !x.wasFull):
 		m.failf("refused as full, but the lot was full on no node: %v", x)
-	case code == lot.Unknown && x.acks > 0: // the answering node has the change, and perhaps others too
+	case code == lot.Unknown && x.acks > 0: // written, but not acknowledged by enough nodes
 	case code != lot.Present && code != lot.Absent && code != lot.Range && !x.byGate:
 		m.failf("refused for a reason that its node could not have: %v", x)
 	}
 }
 
-// checkAcks checks that the node and at least x.acks others have the change that x wrote. had is
-// the number of nodes that have it. The caller holds m.mu.
+// checkAcks checks that had, the replica count of x's change, covers its node plus x.acks others. The caller must hold m.mu.
 func (m *crdtModel) checkAcks(x *request, had int) {
-	mayBeOthers := m.shortLogs && !x.exclusive // the log has dropped the change of x, and shows that of a later request
+	mayBeOthers := m.shortLogs && !x.exclusive // with x's change trimmed, x.dots may belong to a later request
 	if len(x.dots) > 0 && had <= x.acks && !mayBeOthers {
 		m.failf("accepted, but only %d nodes have it: %v", had, x)
 	}
@@ -143,7 +142,7 @@ func (m *crdtModel) otherEntry(x *request) bool {
 	return slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && !o.out })
 }
 
-// concurrentExit reports whether a user requested an exit of x's plate before x was answered.
+// concurrentExit reports whether an exit of x's plate overlapped x.
 func (m *crdtModel) concurrentExit(x *request) bool {
 	return slices.ContainsFunc(m.requests, func(o *request) bool {
 		overlaps := o.end.IsZero() || !o.end.Before(x.begin)
@@ -151,8 +150,7 @@ func (m *crdtModel) concurrentExit(x *request) bool {
 	})
 }
 
-// inEveryLot reports whether x's plate was in the lot when all nodes agreed, and no other request
-// has asked for its exit since then.
+// inEveryLot reports whether every replica must have x's plate: it was in the checkpoint, and nothing but x can have removed it.
 func (m *crdtModel) inEveryLot(x *request) bool {
 	entries := m.agreedLot[x.plate]
 	if m.startedApart.Load() || len(entries) == 0 || m.lost[entries[0]] {
@@ -161,8 +159,7 @@ func (m *crdtModel) inEveryLot(x *request) bool {
 	return !slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 
-// recordLosses records the changes that are lost because n has ended and none of the remaining
-// nodes has them.
+// recordLosses excuses the loss of changes that the dead node n had and no survivor has.
 func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -194,8 +191,7 @@ func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 	}
 }
 
-// checkAgreed checks the state that all nodes agree on, and returns the errors since the last call.
-// The model then continues from that state.
+// checkAgreed checks the converged state and makes it the new checkpoint. It returns the violations since the last one.
 func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (violations []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -220,6 +216,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			m.failf("the entry %v of %s was lost:%s", d, p, history(p))
 		}
 	}
+	// Entries persist until an exit removes them, and then stay removed.
 	for p, dots := range m.agreedLot {
 		for _, d := range dots {
 			if !m.lost[d] {
@@ -241,6 +238,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			}
 		}
 	}
+	// Every entry in the lot is accounted for by a request.
 	for p, dots := range now {
 		for _, d := range dots {
 			if m.lostExits && m.agreedVersion.Contains(d) {
@@ -266,6 +264,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 	if !slices.Contains(m.spaces, spaces.Total) || !slices.Contains(m.gates, gates) {
 		m.failf("%d spaces and %d gates, want one of %v and %v", spaces.Total, gates, m.spaces, m.gates)
 	}
+	// Advance the checkpoint.
 	for _, dots := range m.agreedLot {
 		for _, d := range dots {
 			if !in[d] && !m.lost[d] {
@@ -280,8 +279,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			}
 		}
 	}
-	// Keep requests whose outcome is unknown, because they may still take effect. On a link that
-	// loses half of the packets, that can happen a minute later.
+	// Requests with an unknown outcome may still take effect, even a minute later on a link with 50% loss.
 	m.requests = slices.DeleteFunc(m.requests, func(x *request) bool { return x.accepted() || x.refused() })
 	m.agreedLot = now
 	m.agreedVersion = seen
@@ -294,7 +292,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 	return violations
 }
 
-// addSetting records a value that a user has set, and that may now be in force.
+// addSetting allows v as the number of spaces or gates.
 func (m *crdtModel) addSetting(spaces bool, v int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

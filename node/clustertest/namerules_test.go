@@ -13,7 +13,7 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// newcomer returns a node without a name on the computer of a port. That computer has all ports with the same slotAt.
+// newcomer returns an unnamed node on port's computer. Ports share a computer if they have the same slotAt.
 func (l *lab) newcomer(port int) join.Newcomer {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -35,8 +35,8 @@ func (l *lab) newcomer(port int) join.Newcomer {
 	}
 }
 
-// chooseName lets the next process of a slot choose its name, and judges the choice. If the rules allow another name than
-// that of the slot, or the teacher does not answer, the user gives --sname, because the models know nodes by name.
+// chooseName checks the name that x's next process would pick for itself. The process starts as x.name regardless, as if
+// given --sname, because the models identify nodes by name.
 func (s *sim) chooseName(x *slot) {
 	n := s.newcomer(x.port)
 	teacher := s.slots[0]
@@ -77,7 +77,7 @@ func (s *sim) chooseName(x *slot) {
 	}
 }
 
-// knownNames returns the names that the nodes which are sure to answer a newcomer have ever listed.
+// knownNames returns the names that a newcomer is sure to learn of: all those ever listed by a node that will answer it.
 func (s *sim) knownNames() map[string]bool {
 	known := make(map[string]bool)
 	for _, n := range s.running() {

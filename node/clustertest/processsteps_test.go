@@ -10,10 +10,10 @@ import (
 	"parking/node/member"
 )
 
-// stallTimeout is how long a rolling restart waits for a node before it gives up.
+// stallTimeout is how long a rolling restart waits for each node.
 const stallTimeout = 15 * time.Second
 
-// cleanLeave is the end of a process that leaves while no fault is in force, and all nodes see each other.
+// cleanLeave is the exit reason of a node that leaves a fault-free, fully connected cluster.
 const cleanLeave = "leave, without a fault"
 
 func (s *sim) join(string) {
@@ -28,7 +28,7 @@ func (s *sim) restart(string) {
 	}
 }
 
-// start starts a node. Unless steps overlap, it does so only if the node can be found, and waits until it has been.
+// start launches x. Unless steps overlap, it skips a node that couldn't find the cluster, and waits for any other to join.
 func (s *sim) start(x *slot) {
 	teacher := s.slots[0]
 	needsTeacher := s.computers == classroom && x != teacher
@@ -46,7 +46,7 @@ func (s *sim) start(x *slot) {
 	}
 	s.catchUp()
 	if s.pace == calm {
-		s.pending.Wait() // users wait until the node has joined
+		s.pending.Wait() // no requests during the join
 		defer s.checkRecovery()
 	}
 	s.await(s.launch(x))
@@ -56,7 +56,7 @@ func (s *sim) start(x *slot) {
 	s.checkJoin(x.node)
 }
 
-// stopStep returns a step that ends one node, some nodes, or one side of the latest fault. Most of them start again.
+// stopStep returns a step that stops one node, several, or one side of the latest fault, and restarts most of them.
 func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	return func(at string) {
 		s.catchUp()
@@ -84,7 +84,7 @@ func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	}
 }
 
-// mayStop reports whether the world lets a node end now.
+// mayStop reports whether the world allows stopping name. If that could cost Raft a majority of its logs, it notes logsGone.
 func (s *sim) mayStop(at, name string) bool {
 	switch {
 	case s.pace == calm:
@@ -94,7 +94,7 @@ func (s *sim) mayStop(at, name string) bool {
 		// A voter with a disk keeps its vote after leaving, so only one may be down at a time.
 		isUp := func(voter string) bool { return s.faults.nodes[voter] != nil }
 		return !s.isRaft() || every(s.get(at).Status().Group.Voters, isUp)
-	case name == at && (s.pace == stepwise || s.disk == "none"): // somebody must remember the faults, or the lot
+	case name == at && (s.pace == stepwise || s.disk == "none"): // one node must survive to remember the faults or the lot
 		return false
 	case !s.isRaft() || s.disk != "none":
 		return true
@@ -112,7 +112,7 @@ func (s *sim) mayStop(at, name string) bool {
 	return s.has[logLosses]
 }
 
-// noteExit tells the models that a process ends.
+// noteExit tells the models that x's process is exiting.
 func (s *sim) noteExit(x *slot, how string) {
 	s.logf("%s ends: %s", x.name, how)
 	n := x.node
@@ -128,7 +128,7 @@ func (s *sim) noteExit(x *slot, how string) {
 	if s.isRaft() && s.pace != calm {
 		s.note(recordGone)
 	}
-	if s.computers == pods && s.pace != stepwise { // soon, nothing refuses connections at its address
+	if s.computers == pods && s.pace != stepwise { // a deleted pod's address soon becomes a black hole
 		s.pending.Go(func() {
 			<-n.Done()
 			time.Sleep(time.Second)
@@ -137,11 +137,10 @@ func (s *sim) noteExit(x *slot, how string) {
 	}
 }
 
-// crash ends a process without warning. Its goroutines go on for a while, but reach neither the network, nor the disk,
-// nor the histories, nor the models.
+// crash simulates SIGKILL. The process's goroutines linger, but are cut off from the network, disk, histories and models.
 func (s *sim) crash(x *slot, how string) {
 	s.noteExit(x, how)
-	synctest.Wait() // the node writes its latest records
+	synctest.Wait() // let the node flush its history
 	x.histories.MarkKilled(x.node.Self, x.node.History())
 	x.disk = x.disk.AfterKill()
 	s.lab.crash(x.name)
@@ -180,7 +179,7 @@ func (s *sim) leave(at string, x *slot) {
 		return
 	}
 	how := "leave"
-	// The histories never learn that a computer of the simulation has woken, so any hidden fault may still be in force.
+	// The histories never record a sleeping computer's wake-up, so any past hidden fault counts as active.
 	isFaultFree := s.pace != overlapping && !s.is(hiddenFault) && s.faults.isHealed()
 	if isFaultFree && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
 		how = cleanLeave
@@ -211,19 +210,18 @@ func (n *testNode) warnedOfLoss() bool {
 	return n.warnings.count("left before another node had everything") > 0
 }
 
-// hasPeers reports whether this node lists another node as alive.
 func (n *testNode) hasPeers() bool {
 	return slices.ContainsFunc(n.Members(), func(m node.Member) bool { return !m.Self && m.Status == member.Alive })
 }
 
-// hang lets the syncs of a node hang. If this lasts too long, the node ends by itself.
+// hang stalls a node's fsyncs, sometimes for long enough that it exits.
 func (s *sim) hang(at string) {
 	span := s.upTo(15 * time.Second)
 	s.slot(at).hangsUntil.Store(time.Now().Add(span).UnixNano())
 	s.trackHiddenFault("the syncs of "+at+" hang", span, func() {})
 }
 
-// restartExited restarts the nodes that have ended by themselves.
+// restartExited restarts the nodes that exited on their own.
 func (s *sim) restartExited() {
 	for _, n := range s.running() {
 		if n.Err() != nil {
@@ -236,7 +234,7 @@ func (s *sim) restartExited() {
 	}
 }
 
-// checkExit waits until a process has ended. Only a hanging sync is a reason for an error.
+// checkExit waits for n to exit. The only acceptable error is a hung disk.
 func (s *sim) checkExit(n *testNode) {
 	err := s.awaitEnd(n, 15*time.Second+2*s.syncTime)
 	if err == nil {
@@ -248,7 +246,7 @@ func (s *sim) checkExit(n *testNode) {
 	}
 }
 
-// rollingRestart is a rolling restart that waits for /readyz. It may stall.
+// rollingRestart restarts up to six nodes in turn, waiting for each to pass /readyz. Stalling is not a failure.
 func (s *sim) rollingRestart(string) {
 	s.pending.Wait()
 	s.catchUp()
@@ -283,7 +281,7 @@ func isReady(n *testNode) bool {
 	return ready
 }
 
-// isReplaceable reports whether a node has been found, and then says that the next one may end.
+// isReplaceable reports whether n has joined and is ready, so that a rolling restart can proceed.
 func isReplaceable(n *testNode) bool { return len(n.Members()) > 1 && isReady(n) }
 
 func every[T any](all []T, holds func(T) bool) bool {

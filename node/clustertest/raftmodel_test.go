@@ -17,23 +17,23 @@ import (
 // There are more plates than spaces, so that the lot is often full.
 const raftPlates, raftSpaces = 12, 8
 
-// raftHistory has the requests of all users with their answers. Instead of times, the requests have numbers in the order of
-// events, because several events can happen at the same virtual time.
+// A raftHistory records operations for the linearizability check. It uses a logical clock, because several events can
+// share one instant of virtual time.
 type raftHistory struct {
 	clock atomic.Int64
 	mu    sync.Mutex
 	all   []porcupine.Operation
 }
 
-// begin records the beginning of a request. The caller calls end with the answer.
+// begin records a request's invocation. Call end with the response.
 func (h *raftHistory) begin(plate lot.Plate, out bool) (end func(answer lot.Code)) {
 	o := porcupine.Operation{Call: h.clock.Add(1)}
 	return func(answer lot.Code) {
 		switch answer {
 		case lot.Unreachable:
-			return // nothing has changed, and nobody has learned anything
+			return // no effect and no information
 		case lot.Unknown:
-			o.Return = o.Call // from then on, the group may carry out the request at any time
+			o.Return = o.Call // may take effect at any later time; see vehicleState
 		default:
 			o.Return = h.clock.Add(1)
 		}
@@ -50,14 +50,14 @@ type raftRequest struct {
 	answer lot.Code
 }
 
-// A vehicleState also counts the unknown requests that the group may still carry out. The model uses one only when an
-// answer needs it. If porcupine placed each of them, its search would be exponential.
+// A vehicleState is raftModel's state. entries and exits count requests with an unknown outcome, and one is spent only
+// when needed to explain a response. Letting porcupine place each of them would make its search exponential.
 type vehicleState struct {
 	isIn           bool
 	entries, exits int
 }
 
-// raftModel says which answers about one vehicle are possible.
+// raftModel is the sequential specification of one vehicle.
 var raftModel = porcupine.Model{
 	Init: func() any { return vehicleState{} },
 	Step: func(state, input, _ any) (isPossible bool, next any) {
@@ -87,7 +87,7 @@ var raftModel = porcupine.Model{
 	},
 }
 
-// check returns the plates whose answers contradict each other.
+// check reports each plate whose history porcupine can't linearize.
 func (h *raftHistory) check() (violations []string) {
 	byPlate := make(map[lot.Plate][]porcupine.Operation)
 	for _, o := range h.all {
@@ -103,10 +103,10 @@ func (h *raftHistory) check() (violations []string) {
 	return violations
 }
 
-// applyChecker checks each step of each replica. All of them must make the same changes in the same order.
+// An applyChecker checks state machine safety: all Raft replicas must apply the same changes in the same order.
 type applyChecker struct {
 	mu         sync.Mutex
-	digests    map[lot.ChangeID][16]byte // after each change, the digest of the first replica that made it
+	digests    map[lot.ChangeID][16]byte // digest after each change
 	violations []string
 }
 
@@ -116,8 +116,9 @@ func (r *applyChecker) errors() []string {
 	return r.violations
 }
 
-// check checks one step of a replica, and reports whether it opens another lot. owners belongs to that replica, and has
-// the process with the latest claim to each gate since the last snapshot.
+// check verifies one applied batch: the digest matches other replicas', the lot isn't over capacity, and only a gate's
+// owner used it. It reports whether the batch bootstraps a second lot. owners tracks this replica's claims since its
+// last snapshot.
 func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,8 +10,7 @@ import (
 	"parking/lot/crdt"
 )
 
-// request is one request that a user sends to one process of a node, with the answer. It also
-// records what that process knew of the plate before and after.
+// A request records one user operation: its input, its response, and the node's view of the plate before and after.
 type request struct {
 	node       *testNode
 	plate      lot.Plate
@@ -27,18 +26,18 @@ type request struct {
 	wasFull       bool   // the lot was full on some node during the request
 	answered      bool   // false if the node crashed or the request timed out
 	err           error
-	dots          []crdt.Dot // changes that an accepted request wrote
-	lost          bool       // all nodes that had the changes have ended
+	dots          []crdt.Dot // changes that may be this request's, if it was accepted
+	lost          bool       // the change died with its last replica
 }
 
 func (x *request) accepted() bool { return x.answered && x.err == nil }
 
-// refused reports whether the node answered that it changed nothing.
+// refused reports whether x definitely had no effect.
 func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
 }
 
-// code returns the code of the answer, or "" for ok.
+// code returns the response's error code, or "" on success.
 func (x *request) code() lot.Code {
 	switch {
 	case !x.answered:
@@ -78,7 +77,7 @@ func (x *request) String() string {
 	return s
 }
 
-// liveDots returns the dots of the changes that no later change has superseded.
+// liveDots returns the entries that are still in the lot.
 func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	for _, t := range all {
 		if t.Live {
@@ -88,8 +87,7 @@ func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	return dots
 }
 
-// couldRemove reports whether the exit x could have removed the entry d, which a user requested at
-// the given time.
+// couldRemove reports whether x could have removed the entry d, which was requested at asked.
 func (x *request) couldRemove(d crdt.Dot, asked time.Time) bool {
 	switch {
 	case !x.out || x.refused():

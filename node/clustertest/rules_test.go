@@ -19,11 +19,11 @@ import (
 	"parking/node/member"
 )
 
-// A fact is something that the steps have done, and after which the manual promises less.
+// A fact is something that has happened in a run and weakens the manual's guarantees from then on.
 type fact string
 
-// Two limits of the manual need no fact. Each phase ends with the node that --join names, so all can be found. And a
-// process starts only after the former one has ended, so none loses its name: see lostname_test.go.
+// Two documented limitations never arise here. The --join target is up at the end of each phase, so every node can be
+// found. And a node's processes never overlap, so none loses its name (see lostname_test.go).
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
@@ -45,13 +45,13 @@ func (s *sim) is(f fact) bool {
 
 func (s *sim) mayLackLot() bool { return s.is(logsGone) || s.is(twoLots) }
 
-// failf reports that a rule is broken.
+// failf reports a violation of the named rule.
 func (s *sim) failf(rule, format string, args ...any) {
 	s.t.Helper()
 	s.t.Errorf("rule %q at %.3fs: %s", rule, time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// observe judges the events of a process for as long as it lives.
+// observe subscribes the models and rules to a process's events.
 func (s *sim) observe(n *testNode) {
 	n.ObserveLot(func() { s.lastFull.Store(time.Now().UnixNano()) })
 	n.Bus.Member.Attach(func(e event.MemberChanged) {
@@ -78,7 +78,7 @@ func (s *sim) observe(n *testNode) {
 	})
 	var term uint64
 	event.On[news.GroupChanged](n.Bus).Attach(func(g news.GroupChanged) {
-		// Only a founder gets from no term to the first one; all others hear of a group after its first election.
+		// Only a bootstrapping node sees the first term. The others learn of the group after its first election.
 		isNewGroup := g.Term == 1 || (g.Term == 2 && g.Leader == n.Name())
 		if term == 0 && isNewGroup && !s.isDead(n) {
 			s.checkBootstrap(n)
@@ -87,14 +87,14 @@ func (s *sim) observe(n *testNode) {
 	})
 }
 
-// In a calm world, no command at a staying node is unknown. The model of the lot forgives no loss there.
+// In a calm world, every request has a definite outcome unless its node is leaving. Nor does crdtModel excuse any loss.
 func (s *sim) checkCalmAnswer(x *request) {
 	if s.pace == calm && x.code() == lot.Unknown && !x.node.isEnding.Load() {
 		s.failf("calm", "%v", x)
 	}
 }
 
-// Under raft, a node founds a group only if it knows of no running node that has the lot.
+// A node must not bootstrap a Raft group while it knows of a running node that has the lot.
 func (s *sim) checkBootstrap(founder *testNode) {
 	for _, n := range s.running() {
 		m, _ := founder.View.Find(n.Name())
@@ -104,7 +104,7 @@ func (s *sim) checkBootstrap(founder *testNode) {
 	}
 }
 
-// commonEntries returns the entries that all the nodes have.
+// commonEntries returns the live entries of the first node that every node has seen.
 func commonEntries(nodes []*testNode) []crdt.Dot {
 	var entries []crdt.Dot
 	for _, dots := range nodes[0].EntryDots() {
@@ -115,20 +115,20 @@ func commonEntries(nodes []*testNode) []crdt.Dot {
 	})
 }
 
-// A rolling restart loses no vehicle that all nodes had, whatever faults are kept. So each new process has them all
-// when it is ready.
+// A rolling restart preserves fully replicated entries, even under --keep faults: each new process must have them by the
+// time it is ready.
 func (s *sim) checkSurvival(n *testNode, entries []crdt.Dot) {
 	if !every(entries, n.Version().Contains) {
 		s.failf("rolling restart", "%s is ready, but lacks some of the %d vehicles that all nodes had", n.Name(), len(entries))
 	}
 }
 
-// hasOwnChanges reports whether n has made a change. Under raft, only the others may have carried it out.
+// hasOwnChanges reports whether n authored any change. Under Raft, it may have been applied only by other nodes.
 func (s *sim) hasOwnChanges(n *testNode) bool {
 	return slices.ContainsFunc(append(s.running(), n), func(o *testNode) bool { return o.Version().Max(n.Replica.Self()) > 0 })
 }
 
-// confirmations returns what the running nodes have reported to n so far.
+// confirmations returns the latest version vector that each running node has reported to n.
 func (s *sim) confirmations(n *testNode) map[lot.Host]crdt.Version {
 	all := make(map[lot.Host]crdt.Version)
 	for _, o := range s.running() {
@@ -139,8 +139,8 @@ func (s *sim) confirmations(n *testNode) map[lot.Host]crdt.Version {
 	return all
 }
 
-// Under crdt, a node doesn't warn of a loss if a running member has confirmed its whole lot before the leave. The model of
-// the lot checks the opposite: it forgives the loss of a vehicle only after a warning.
+// A leaving CRDT node must not warn of data loss if a running member had confirmed its whole state. crdtModel checks the
+// converse: a node that leaves peers behind may lose data only if it warned.
 func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 	if s.pace == overlapping || !n.warnedOfLoss() {
 		return
@@ -152,7 +152,7 @@ func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 	}
 }
 
-// A node that starts is found. It gets the lot if the others have it, and members can work on all links.
+// A new process must be discovered. If the others have the lot and no fault is in the way, it must also receive the lot.
 func (s *sim) checkJoin(n *testNode) {
 	s.checkMissingLot(n)
 	if !s.within(recoveryTimeout*2/3, func() bool { return len(n.Members()) > 1 }) {
@@ -172,8 +172,8 @@ func (s *sim) checkJoin(n *testNode) {
 	}
 }
 
-// In a burst, authors push to all members. Plain gossip would reach at most eight in one hop. A relay with faster links can
-// overtake the author, so one such event is enough.
+// During a burst, authors push to every member, whereas plain gossip reaches at most eight in one hop. A relay with
+// faster links can overtake the author, so only one of the last ten events has to show this.
 func (s *sim) checkBusy() {
 	var recent [][]byte
 	s.running()[0].Agent.Route(func(payload []byte) bool {
@@ -193,7 +193,7 @@ func (s *sim) checkBusy() {
 	}
 }
 
-// After each step, replicas with the same version are equal, and the faults do what the model says.
+// After every step, equal version vectors imply equal digests. In a stepwise world, the faults must also match the model.
 func (s *sim) checkStep() {
 	nodes := s.running()
 	digest, seen := nodes[0].DigestAndVersion()
@@ -212,13 +212,13 @@ func (s *sim) checkStep() {
 	}
 }
 
-// After the last heal, all running nodes are one cluster with one lot, in which each gate runs once. Where steps overlap,
-// nodes may know different faults, so a user types heal at each node that still applies one.
+// A healed cluster must converge on one membership and one lot, with each gate running exactly once, and stay that way.
+// Overlapping steps can leave nodes with different faults, so those are healed node by node.
 func (s *sim) checkRecovery() {
 	since := time.Now()
 	limit := recoveryTimeout + stableFor
 	if len(s.stopped()) > 0 && s.isRaft() && s.disk != "none" {
-		limit += time.Minute // the leader waits that long for a voter with a disk, before it gives the vote to a new node
+		limit += time.Minute // the leader waits this long before replacing a voter that has a disk
 	}
 	recovered := s.within(limit, func() bool {
 		for _, n := range s.running() {
@@ -269,8 +269,8 @@ func wantedVoters(nodes int) int {
 	return min(nodes, 3)
 }
 
-// isGroupHealthy reports whether all running nodes are ready and in one group, in which as many of them vote as should. The
-// list of voters alone is not enough. It shows a new voter at once, but the dead voter counts until the new one is ready.
+// isGroupHealthy reports whether the running nodes are ready, agree on a leader and, if none is down, have a full set of
+// voters. The voter list alone won't do: it shows a replacement at once, but the dead voter counts until that one is ready.
 func (s *sim) isGroupHealthy() bool {
 	nodes := s.running()
 	want := wantedVoters(len(nodes))
@@ -297,7 +297,7 @@ func (s *sim) isGroupHealthy() bool {
 	return len(leaders) == 1 && !leaders[""]
 }
 
-// After a recovery, the lot fits the answers that users got.
+// After recovery, the lot must be consistent with the responses that users got.
 func (s *sim) checkPhase() {
 	nodes := s.running()
 	var violations []string
@@ -316,7 +316,7 @@ func (s *sim) checkPhase() {
 	s.checkVerdict(pick(s.rand, nodes...))
 }
 
-// Under raft, each node changes the lot again, and all answers fit one order.
+// Under Raft, every node must accept writes again, and the history must be linearizable.
 func (s *sim) checkRaft() (violations []string) {
 	for _, n := range s.running() {
 		write := func() bool {
@@ -345,8 +345,8 @@ func (s *sim) checkRaft() (violations []string) {
 	return slices.Concat(violations, s.applied.errors(), s.answers.check())
 }
 
-// The verdict, which uses only the histories, finds no broken promise. It is inconclusive only if evidence is missing,
-// and it is not kept without the history of a member that has made changes.
+// The verdict, which sees only the nodes' histories, must find nothing broken. It may be inconclusive only if evidence
+// is really missing, and must not say "kept" without the history of a member that made changes.
 func (s *sim) checkVerdict(n *testNode) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 12*time.Second)
 	defer cancel()
@@ -369,12 +369,12 @@ func (s *sim) checkVerdict(n *testNode) {
 	}
 }
 
-// lacksEvidence reports whether the model knows why a finding is inconclusive: see "Missing evidence" in
+// lacksEvidence reports whether this run justifies an inconclusive finding. See "Missing evidence" in
 // docs/troubleshooting.md.
 func (s *sim) lacksEvidence(finding string) bool {
 	causes := map[string]bool{
 		"histor":                    s.is(historyGone) || s.is(recordGone),
-		"ran on":                    s.is(historyGone), // a gate, whose other owners may be missing
+		"ran on":                    s.is(historyGone), // the histories of a gate's other owners may be missing
 		"a slow sync may have lost": s.has[powerCuts] && (s.disk == "slow" || s.has[hangs]),
 		"cannot judge this":         s.isRaft() && (s.is(hiddenFault) || s.is(logsGone) || s.disk == "slow"),
 	}

@@ -34,10 +34,15 @@ const (
 	stableFor       = 2 * time.Second  // how long it must then stay converged
 )
 
-// Each seed draws a world (world_test.go), and then steps that break it (processsteps_test.go, faultsteps_test.go)
-// while users work (users_test.go). After each phase the test heals everything. rules_test.go judges what users saw.
+// TestSimulation subjects a random cluster to random faults while users send it requests, and checks that it keeps the
+// manual's guarantees. Each phase of faults ends with a heal, after which the cluster must recover. Start with sim.run.
 //
-// A seed determines the order of goroutines and the random numbers of Serf only under scripts/replay.
+//   - world_test.go draws the configuration, and computers_test.go launches nodes in it.
+//   - *steps_test.go inject the faults, and users_test.go generates the workload.
+//   - *model_test.go track which outcomes are allowed.
+//   - *rules_test.go and faultprobe_test.go check the cluster.
+//
+// A seed doesn't fix goroutine scheduling or Serf's randomness, except under scripts/replay.
 func TestSimulation(t *testing.T) {
 	rounds := 12
 	if testkit.Race {
@@ -64,34 +69,34 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// A sim runs one world. Only the test's goroutine draws random numbers, and uses the fields without a lock.
+// A sim is one run of a world. Only the test's goroutine may draw random numbers or modify unsynchronized fields.
 type sim struct {
 	*lab
 	world
 	began       time.Time
-	slots       []*slot // the last one is free until a node joins
+	slots       []*slot // size+1 of them; the last is a spare for the join step
 	dns         fakeDNS
-	syncTime    time.Duration  // of the slowest disk
-	side        []string       // the nodes at one end of the latest fault
-	hasJustKept bool           // the latest step has injected a fault with --keep
-	entered     int            // the number of plates that only one user enters
-	inFlight    atomic.Int32   // the requests under way
-	pending     sync.WaitGroup // the steps and requests that have not ended
+	syncTime    time.Duration  // fsync latency of the slowest disk
+	side        []string       // the nodes on one side of the latest link fault
+	hasJustKept bool           // the previous step injected a fault with --keep
+	entered     int            // counter for unique plates
+	inFlight    atomic.Int32   // see maxInFlight
+	pending     sync.WaitGroup // background steps and requests
 
-	// The models.
-	lot           *crdtModel // under crdt
+	// What the rules check against.
+	lot           *crdtModel
 	answers       raftHistory
 	applied       applyChecker
 	faults        faultModel
 	probes        probes
-	lostLogs      int          // under raft without disks, the processes that have ended since the group was last whole
-	lastFull      atomic.Int64 // when any lot was last full, in Unix nanoseconds
-	facts         sync.Map     // has each fact that has come true
-	exited        []*testNode  // the processes that have ended
-	met           sync.Map     // has the pair of each process and each other one that it has listed
-	reported      sync.Map     // for a pair of processes, the latest crdt.Version that the first has heard from the second
+	lostLogs      int          // exits since the group was last healthy; matters for Raft without disks
+	lastFull      atomic.Int64 // when a replica was last full, in Unix nanoseconds
+	facts         sync.Map     // set of fact
+	exited        []*testNode
+	met           sync.Map // set of [2]lot.Host: the first has seen the second alive
+	reported      sync.Map // [2]lot.Host → the latest crdt.Version that the first heard from the second
 	log           logLines
-	isTearingDown atomic.Bool // all nodes leave at once now, which no rule judges
+	isTearingDown atomic.Bool // all nodes are leaving at once, so failure reports don't count
 }
 
 func newSim(l *lab, w world) *sim {
@@ -118,7 +123,7 @@ func newSim(l *lab, w world) *sim {
 	return s
 }
 
-// upTo returns a random duration in whole milliseconds, because nodes refuse a finer pause or clock.
+// upTo returns a random duration in [0, limit], in whole milliseconds because "pause" and "clock" accept nothing finer.
 func (s *sim) upTo(limit time.Duration) time.Duration {
 	return time.Duration(s.rand.Int64N(limit.Milliseconds()+1)) * time.Millisecond
 }
@@ -127,8 +132,9 @@ func (s *sim) logf(format string, args ...any) {
 	fmt.Fprintf(&s.log, "%9.3fs %s\n", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// drawStep returns a step of the world, which gets the name of an awake node. A kept fault differs from others only
-// after a restart, so most often the end of a node follows it. Latecomers without --sname come while a node is silent.
+// drawStep picks one of the world's steps, to be run at an awake node. Duplicates act as weights. Two biases steer it
+// towards interesting states: a --keep fault is usually followed by an exit, since it only matters across restarts, and
+// a node without --sname tends to join while another is silent.
 func (s *sim) drawStep() func(at string) {
 	byKind := map[kind][]func(string){
 		joins:     {s.join, s.restart},
@@ -208,7 +214,7 @@ func (s *sim) run() {
 	}
 }
 
-// do runs the slow part of a step. Where steps overlap, it returns at once.
+// do runs the slow part of a step, in the background if steps overlap.
 func (s *sim) do(f func()) {
 	if s.pace == overlapping {
 		s.pending.Go(f)
@@ -217,8 +223,8 @@ func (s *sim) do(f func()) {
 	}
 }
 
-// within reports whether a condition comes true in time. Slow disks add to the limit, because a group needs up to 20
-// syncs until it has all its voters.
+// within polls holds and reports whether it became true in time. The limit is extended by 20 fsyncs, which a Raft group
+// may need to add all its voters.
 func (s *sim) within(limit time.Duration, holds func() bool) bool {
 	deadline := time.Now().Add(limit + 20*s.syncTime)
 	for !holds() {
@@ -230,7 +236,8 @@ func (s *sim) within(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// healEverything ends all faults, and starts all nodes that have ever run.
+// healEverything ends a phase by clearing faults and restarting stopped nodes. In an overlapping world, injected faults
+// are left for checkRecovery to heal.
 func (s *sim) healEverything() {
 	s.logf("the phase ends")
 	s.pending.Wait()
@@ -241,7 +248,7 @@ func (s *sim) healEverything() {
 		s.sleep(catchUpTime)
 		s.healSelected(s.faults.awake()[0], node.Selection{All: true})
 		s.sleep(catchUpTime)
-		if s.profile == node.LAN { // a node may have missed the heal in an outage, and a suspicion can take 8 s to become a death
+		if s.profile == node.LAN { // a node may have missed the heal, and a suspicion can take 8 s to time out
 			s.sleep(8 * time.Second)
 		}
 	}
@@ -252,7 +259,7 @@ func (s *sim) healEverything() {
 	s.faults.faults = nil
 }
 
-// report prints the steps and the state of the nodes after a failure.
+// report waits for background work and, if the test failed, prints the steps and each node's state.
 func (s *sim) report() {
 	s.pending.Wait()
 	s.isTearingDown.Store(true)

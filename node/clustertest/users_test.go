@@ -11,10 +11,10 @@ import (
 	"parking/node"
 )
 
-// maxInFlight limits the requests under way, because the search for an order of their answers is exponential in them.
+// maxInFlight caps concurrent requests, because checking linearizability is exponential in their number.
 const maxInFlight = 48
 
-// resident is a vehicle that enters before the first step, and never leaves.
+// resident parks before the first step and never leaves, so a node has the original lot if it has this plate.
 const resident = "RESIDENT"
 
 func (s *sim) parkResident() {
@@ -26,7 +26,7 @@ func (s *sim) parkResident() {
 
 func hasResident(n *testNode) bool { return n.has(resident) }
 
-// sendRequests makes users send requests to random nodes, shortly before, during and after the next step.
+// sendRequests schedules requests to random nodes, timed to straddle the next step.
 func (s *sim) sendRequests() {
 	count := pick(s.rand, 5, 10, 30)
 	span := pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
@@ -57,7 +57,7 @@ func (s *sim) sendRequests() {
 	time.Sleep(s.upTo(span / 4))
 }
 
-// burst makes users send 125 requests per second for two seconds. It returns halfway, so the next step hits a busy cluster.
+// burst sends 125 requests per second for two seconds. It returns halfway, so that the next step hits a busy cluster.
 func (s *sim) burst() {
 	s.logf("a burst of writes begins")
 	for i := range 250 {
@@ -87,7 +87,7 @@ func (s *sim) drawRequest() *request {
 	case s.isRaft():
 		x.plate = plate(r.IntN(raftPlates))
 		return x
-	case oneIn(r, 4): // a few plates that all users fight over
+	case oneIn(r, 4): // a few contended plates
 		x.plate = plate(r.IntN(4))
 	case x.out:
 		age := min(r.IntN(s.entered+1), r.IntN(s.entered+1)) // favour recent plates
@@ -106,7 +106,7 @@ func (s *sim) drawRequest() *request {
 	return x
 }
 
-// send sends a request to its node, and gives the answer to the model of the ledger.
+// send executes x and feeds the response to the ledger's model.
 func (s *sim) send(x *request) {
 	ctx, cancel := context.WithTimeout(node.WithAck(s.t.Context(), x.acks), 20*time.Second)
 	defer cancel()
@@ -136,7 +136,7 @@ func (s *sim) send(x *request) {
 	x.gateCounts[1] = n.Gates()
 	x.err = err
 	x.wasFull = x.wasFull || s.lastFull.Load() >= x.begin.UnixNano()
-	x.answered = !s.isDead(n) && ctx.Err() == nil // nobody hears the answer of a dead process
+	x.answered = !s.isDead(n) && ctx.Err() == nil // a crashed process's reply would never reach the user
 	if s.isRaft() {
 		end(x.code())
 	} else {
@@ -147,7 +147,7 @@ func (s *sim) send(x *request) {
 	s.checkCalmAnswer(x)
 }
 
-// read asks under raft whether a vehicle is in the lot.
+// read records a linearizable read of p under Raft. Failed reads are ignored.
 func (s *sim) read(n *testNode, p lot.Plate) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 	defer cancel()
@@ -163,7 +163,7 @@ func (s *sim) read(n *testNode, p lot.Plate) {
 	s.logf("  read %s at %s: %s", p, n.Name(), answer)
 }
 
-// replicasWith returns how many processes, including crashed ones, have the most widespread of some changes.
+// replicasWith returns the highest replica count among dots, including dead processes.
 func (s *sim) replicasWith(dots []crdt.Dot) (most int) {
 	for _, d := range dots {
 		holders := filter(s.processes(), func(n *testNode) bool { return n.Version().Contains(d) })
@@ -172,14 +172,14 @@ func (s *sim) replicasWith(dots []crdt.Dot) (most int) {
 	return most
 }
 
-// processes returns all processes that have ever run.
+// processes returns every process ever launched.
 func (s *sim) processes() []*testNode {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.all)
 }
 
-// try gives a command about the lot, which faults may make fail.
+// try is like command, but only logs an error, since faults can legitimately cause one.
 func (s *sim) try(at, text string, run func(context.Context, *testNode) error) {
 	s.command(at, text, func(ctx context.Context, n *testNode) error {
 		if err := run(ctx, n); err != nil {

@@ -14,20 +14,20 @@ import (
 	"parking/node/member"
 )
 
-// A world is what a seed fixes before the first step. It switches whole kinds of steps off, because a run with few
-// kinds reaches states that a run with all kinds heals too early (swarm testing: Groce and others, 2012).
+// A world is the configuration drawn from a seed. It disables whole kinds of steps, because a run with every kind undoes
+// its own faults before it reaches deep states (Groce et al., "Swarm Testing", 2012).
 type world struct {
 	pace         string
-	ledger       string // "raft", or how crdt spreads changes: "gossip", "fanout" or "ack"
+	ledger       string // "raft", or the CRDT's replication mode: "gossip", "fanout" or "ack"
 	disk         string // "none", "fast" or "slow"
 	size         int
 	computers    string
 	profile      member.Profile
-	shortLogs    bool // a node that lags soon needs a whole state, and journals soon need a snapshot
+	shortLogs    bool // force early state transfers and journal snapshots
 	choosesNames bool // nodes start without --sname
 	has          map[kind]bool
-	idlesLong    bool // more than an hour passes after one step, so that Serf forgets failed members
-	isBusy       bool // twelve nodes gossip, and most steps come in a burst of writes, so authors push to all members
+	idlesLong    bool // idle once for over an hour, so that Serf reaps failed members
+	isBusy       bool // twelve gossiping nodes under write bursts, so that authors push to every member
 	fastPushPull bool // Serf exchanges member lists so often that they race with leaves and restarts
 }
 
@@ -36,21 +36,21 @@ type fastPushPullNetwork struct{ member.Transport }
 
 func (fastPushPullNetwork) PushPullInterval() time.Duration { return 300 * time.Millisecond }
 
-// The paces of a world.
+// Values of world.pace.
 const (
 	calm        = "calm"        // nodes only join and leave, one at a time
-	stepwise    = "stepwise"    // each step ends before the next one, so a model knows which faults are in force
-	overlapping = "overlapping" // steps do not wait for each other, and the real network fails, too
+	stepwise    = "stepwise"    // one step at a time, so faultModel knows exactly which faults are active
+	overlapping = "overlapping" // steps run concurrently, and the underlying network fails too
 )
 
-// Where the nodes of a world run.
+// Values of world.computers.
 const (
 	oneComputer = "one"
-	classroom   = "classroom" // each node has a computer, and all but the first have --join with the first
-	pods        = "pods"      // nodes find each other by DNS, and return at new addresses, without their histories
+	classroom   = "classroom" // a computer per node; the others --join the first, the teacher
+	pods        = "pods"      // DNS discovery; a restarted node gets a new address and loses its history
 )
 
-// A kind is a group of steps, or an option of steps.
+// A kind is a family of steps, or an option on steps, that a world can enable.
 type kind string
 
 const (
@@ -63,13 +63,13 @@ const (
 	pauses    kind = "pause"
 	cuts      kind = "cut"
 	badLinks  kind = "bad-link"
-	outages   kind = "outage" // of the real network
+	outages   kind = "outage" // of the underlying network
 	keeps     kind = "keep"
 	clocks    kind = "clock"
 	gateMoves kind = "gate-move"
 	settings  kind = "setting"
 	bursts    kind = "burst"
-	logLosses kind = "log-loss" // under raft, even a majority of the logs may end
+	logLosses kind = "log-loss" // Raft may lose a majority of its logs
 )
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
@@ -92,9 +92,9 @@ func drawWorld(seed uint64) world {
 		isBusy:    seed%50 == 9,
 	}
 	if oneIn(r, 25) {
-		w.size = 12 // each node watches only a few others
+		w.size = 12 // large enough that each node watches only some of the others
 	}
-	if w.idlesLong { // in any other world, the hour would take too long
+	if w.idlesLong { // only a cheap world can afford to simulate an hour
 		w.pace = stepwise
 		w.ledger = "gossip"
 		w.size = 3
@@ -113,7 +113,7 @@ func drawWorld(seed uint64) world {
 		powerCuts: w.disk == "none",
 		hangs:     w.disk == "none" || w.pace != overlapping,
 		outages:   w.pace != overlapping,
-		settings:  w.isRaft(), // the model of raft has a fixed lot
+		settings:  w.isRaft(), // raftModel assumes fixed settings
 		logLosses: !w.isRaft() || w.disk != "none",
 	}
 	for _, k := range []kind{
@@ -152,7 +152,7 @@ func drawWorld(seed uint64) world {
 
 func (w world) isRaft() bool { return w.ledger == "raft" }
 
-// maxLatency returns the longest one-way latency that is no fault with the profile.
+// maxLatency returns the highest one-way latency that counts as healthy under w's profile.
 func (w world) maxLatency() time.Duration {
 	if w.profile == node.LAN {
 		return 60 * time.Millisecond
@@ -160,7 +160,7 @@ func (w world) maxLatency() time.Duration {
 	return 2 * time.Millisecond
 }
 
-// choices returns one word for each choice of the seed.
+// choices describes w as one token per choice.
 func (w world) choices() []string {
 	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t fast-push-pull=%t",
 		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames, w.fastPushPull))
@@ -174,7 +174,7 @@ func (w world) choices() []string {
 	return all
 }
 
-// countPairs returns how many worlds of the seeds from 1 to last have each pair of choices.
+// countPairs counts how often each pair of choices occurs in seeds 1 to last.
 func countPairs(last uint64) map[[2]string]int {
 	counts := make(map[[2]string]int)
 	for seed := range last {
@@ -188,8 +188,8 @@ func countPairs(last uint64) map[[2]string]int {
 	return counts
 }
 
-// A seed always gives the same world, and the first 1,500 seeds have each pair of choices that far more seeds have.
-// With -v, the test prints the counts.
+// Worlds are deterministic, and the first 1,500 seeds cover every pair of choices found in the first 20,000. Use -v to
+// see the counts.
 func TestWorldsCoverAllPairs(t *testing.T) {
 	needsLongWithoutRace(t, "draws many worlds")
 	if !reflect.DeepEqual(drawWorld(1), drawWorld(1)) {
