@@ -68,7 +68,7 @@ func (a Axis) normalize(v, low, high float64) float64 {
 	return (v - low) / (high - low)
 }
 
-// niceTicks returns four to eight ticks from 0 to at least top, in steps of 1, 2 or 5 times a power of ten.
+// niceTicks returns four to seven ticks from 0 to at least top, in steps of 1, 2 or 5 times a power of ten.
 func niceTicks(top float64, label func(float64) string) (ticks []Tick) {
 	step := math.Pow(10, math.Floor(math.Log10(top/4)))
 	for _, larger := range []float64{2, 2.5, 2} {
