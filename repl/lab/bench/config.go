@@ -41,7 +41,7 @@ type Config struct {
 	Versus  []string            // flags for an A/B comparison, added in half of the runs
 	Targets []discover.LiveNode // local nodes of a cluster to attach to; if empty, Run starts its own
 
-	CleanupContext context.Context // if non-nil, cancels the removal of bench's vehicles from Targets
+	CleanupContext context.Context // if non-nil, cancelling it aborts the removal of bench's vehicles from Targets
 	WarnFull       func()          // if non-nil, called before each load that could fill the lot of Targets
 	Program        string          // parking's version
 	Options        string          // the command line, for the report

@@ -9,5 +9,5 @@
 // Open-loop workloads measure latency from an operation's scheduled time rather than its actual start. Otherwise a
 // stall would postpone the very requests that would reveal it, a mistake that Gil Tene calls coordinated omission.
 //
-// All nodes must be on this machine, because the driver compares their timestamps directly.
+// Only nodes on this machine can be measured, because the driver compares their timestamps directly.
 package bench

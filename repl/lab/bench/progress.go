@@ -51,7 +51,8 @@ func (t *trial) waitWithProgress(ctx context.Context, label string, d time.Durat
 	})
 }
 
-// startTimedProgressBar animates a progress bar in the background for d, or until stop is called.
+// startTimedProgressBar animates a progress bar in the background for d. The caller must call stop, which
+// returns once the bar is erased.
 func (t *trial) startTimedProgressBar(label string, d time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var filling sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 )
 
 // requests measures closed-loop writes and reads from clients inside a node, first with many clients and then with one.
-// It does so on two nodes, which under Raft are the leader and a follower that has to go through it.
+// It does so on up to two nodes. Under Raft, these are the leader and a follower, which has to ask the leader.
 func (t *trial) requests(ctx context.Context) error {
 	leader, err := findLeader(ctx, t.members)
 	if err != nil {

@@ -62,7 +62,7 @@ func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, er
 	return report, nil
 }
 
-// newResult returns an empty Result. versus is nil except for the second half of an A/B comparison.
+// newResult returns an empty Result. versus is nil except for the B side of an A/B comparison.
 func newResult(w workload, c *Config, nodes, size int, versus []string) *Result {
 	r := &Result{
 		Workload:   w.name,
