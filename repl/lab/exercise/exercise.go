@@ -23,8 +23,8 @@ type Exercise struct {
 
 	ledger       string                                    // the ledger that an answer must use
 	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
-	checkStep    func(context.Context, *run, step) error   // called after each step without the bug
-	checkEnd     func(context.Context, *run) error         // called after the last step without the bug
+	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug
+	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
 	checkFailure func(*run) error                          // called when the session has failed with the bug
 	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
 }

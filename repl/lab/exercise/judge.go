@@ -15,7 +15,7 @@ const (
 	// maxRuns limits Judge's attempts when a correct answer may have lost a race. If a session drops only pushes, a pull
 	// can deliver the change too early. A resumed node can also catch up before it runs the command that was waiting.
 	maxRuns = 3
-	// slowPace is the delay before each step of a slow run. It lets every message arrive that no fault blocks.
+	// slowPace is the delay before each step of a slow run. It gives messages time to arrive unless a fault blocks them.
 	slowPace = 20 * time.Millisecond
 )
 

@@ -36,7 +36,8 @@ func needSharedGate(_ context.Context, r *run) error {
 	return unsolved("the bug only appears if two nodes count vehicles at the same gate; cut the network, then use that gate on both sides")
 }
 
-// needExitAfterTwoEntries (lesson 5) also accepts any "load", since the file could contain any plate.
+// needExitAfterTwoEntries (lesson 5) requires a vehicle to enter twice and then leave. It also accepts any "load", since
+// the file could contain any plate.
 func needExitAfterTwoEntries(_ context.Context, r *run) error {
 	entries := make(map[string]int)
 	for _, s := range r.steps {
