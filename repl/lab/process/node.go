@@ -236,7 +236,7 @@ func (n *Node) AwaitEnd(ctx context.Context) error {
 	return n.Wait(ctx)
 }
 
-// Signal sends s to the process; it is not an error if that has already exited. Any signal but SIGSTOP and SIGCONT is
+// Signal sends s to the process, and returns nil if it has already exited. Any signal but SIGSTOP and SIGCONT is
 // assumed to terminate the node, so Signal disconnects first and follows up with SIGCONT in case the node is paused.
 func (n *Node) Signal(s syscall.Signal) error {
 	terminates := s != syscall.SIGSTOP && s != syscall.SIGCONT
