@@ -41,7 +41,7 @@ func borderFormat(names []string) string {
 		color += fmt.Sprintf("#{?#{==:%s,%s},%d,}", name, n, repl.NodeColor(n))
 	}
 	flag := ""
-	for _, rgb := range []string{`\1\2\3`, `\3\4\1`, `\4\1\2`} { // three of the digest's four bytes make an RGB colour
+	for _, rgb := range []string{`\1\2\3`, `\3\4\1`, `\4\1\2`} { // three of the title's four digest bytes make an RGB colour
 		flag += "#[bg=###{s/^[^ ]+ +(..)(..) (..)(..).*/" + rgb + "/:pane_title}]    "
 	}
 	return "#[bold]#[fg=colour231]#[bg=colour" + color + "] " + name + " #[default] " + flag + "#[default] " +
