@@ -131,8 +131,8 @@ func (d *decrypter) decrypt(data []byte) {
 	}
 }
 
-// cutFrame removes and returns the first frame in buffer, or nil if it is incomplete. A frame starts with header bytes,
-// of which [offset:offset+size] hold the payload's big-endian length.
+// cutFrame removes and returns the first frame in buffer, or nil if it is incomplete. header is the size of a frame's
+// header, in which bytes [offset:offset+size] hold the payload's big-endian length.
 func cutFrame(buffer *[]byte, offset, size, header int) (frame []byte) {
 	if len(*buffer) < header {
 		return nil
