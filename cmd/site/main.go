@@ -16,7 +16,7 @@
 //   - tab.js and cluster.js connect the live page's scripts to the worker.
 //   - start.js, visit.js and link.js pick the initial run, and save runs in the browser history or a link.
 //   - advice.js suggests what to try next, and difference.js sums up how two runs differ.
-//   - rounds/ selects which of the sniffed messages each subject draws.
+//   - rounds/ selects the network messages to draw for each subject, such as elections or gossip.
 //   - rpc.js describes Raft messages in the paper's terms.
 //   - download.js caches the program once it has compiled, and refetches a corrupt copy.
 //   - offline.js caches the whole site. It serves pages with and without .html, because some hosts redirect.
@@ -27,7 +27,7 @@
 //   - recorder.js and worker.js run the steps and send their frames to the page.
 //   - scene.js reduces events and messages to a picture, which is a plain object.
 //   - drawing.js and drawing.css render a picture as SVG and describe it for screen readers.
-//   - main.js, theme.css and story.css display the step in the URL.
+//   - main.js, theme.css and story.css display the step that the URL selects.
 //
 // The first step is prerendered in static/index.html, so that it appears before any script loads. Regenerate it after
 // changing that step or the drawing (add SEEDS=20 to test more seeds):
@@ -40,7 +40,8 @@
 // write.html searches for a counterexample to a learner's CRDT. It doesn't use the program.
 //
 //   - tasks.js lists the tasks, each with broken starter code and a solution.
-//   - attack.js drives the search. On replicas.js, search.js tries every short sequence and stories.js some long ones.
+//   - attack.js drives the search. search.js tries every short sequence of operations and stories.js some long ones,
+//     both on the replicas defined in replicas.js.
 //   - tell.js narrates the first counterexample, and laws.js identifies the law that the merge breaks.
 //   - code.js runs the learner's functions and explains their errors.
 //   - main.js and worker.js run the search in a web worker; report.js and film.js show the result.
