@@ -15,6 +15,7 @@
 //
 //   - TestRandomConsensus: Raft is linearizable.
 //   - TestRandomCrashes: with --data, the verdict holds under both ledgers, however many nodes are killed at once.
-//   - TestRandomStories: replaying a random session's story leaves each node with the same vehicles.
+//   - TestRandomStories: replaying a random session's story leaves each node with the same vehicles, unless the story
+//     warns that the outcome depends on timing.
 //   - TestRandomPauses: the listed faults match the processes' actual states.
 package e2e
