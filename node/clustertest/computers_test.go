@@ -141,12 +141,12 @@ func (s *sim) updateDNS() {
 	s.dns.set(nil, all...)
 }
 
-// running returns the live processes that aren't shutting down, including paused ones.
+// running returns the processes for which noteExit hasn't been called. They may be paused, or have exited on their own.
 func (s *sim) running() []*testNode {
 	return filter(s.living(), func(n *testNode) bool { return !n.isEnding.Load() })
 }
 
-// stopped returns the slots whose latest process has exited or is shutting down.
+// stopped returns the slots whose latest process has been through noteExit. It may still be shutting down.
 func (s *sim) stopped() []*slot {
 	return filter(s.slots, func(x *slot) bool { return x.node != nil && x.node.isEnding.Load() })
 }

@@ -126,7 +126,8 @@ func (m *crdtModel) checkFailure(x *request) {
 	}
 }
 
-// checkAcks checks that had, the replica count of x's change, covers its node plus x.acks others. The caller must hold m.mu.
+// checkAcks checks that x's change reached its own node and at least x.acks others. had is the number of replicas that
+// have it. The caller must hold m.mu.
 func (m *crdtModel) checkAcks(x *request, had int) {
 	mayBeOthers := m.shortLogs && !x.exclusive // with x's change trimmed, x.dots may belong to a later request
 	if len(x.dots) > 0 && had <= x.acks && !mayBeOthers {

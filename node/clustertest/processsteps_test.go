@@ -28,7 +28,7 @@ func (s *sim) restart(string) {
 	}
 }
 
-// start launches x. Unless steps overlap, it skips a node that couldn't find the cluster, and waits for any other to join.
+// start launches x. Unless steps overlap, it waits for x to join, or does nothing if x would be unable to find the cluster.
 func (s *sim) start(x *slot) {
 	teacher := s.slots[0]
 	needsTeacher := s.computers == classroom && x != teacher

@@ -117,8 +117,8 @@ func (r *applyChecker) errors() []string {
 }
 
 // check verifies one applied batch: the digest matches other replicas', the lot isn't over capacity, and only a gate's
-// owner used it. It reports whether the batch bootstraps a second lot. owners tracks this replica's claims since its
-// last snapshot.
+// owner used it. It reports whether the batch bootstraps a second lot. owners holds each gate's latest claimant, as
+// applied by this replica since its last snapshot.
 func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -87,7 +87,7 @@ func (s *sim) observe(n *testNode) {
 	})
 }
 
-// In a calm world, every request has a definite outcome unless its node is leaving. Nor does crdtModel excuse any loss.
+// In a calm world, every request has a definite outcome unless its node is leaving, and crdtModel excuses no loss.
 func (s *sim) checkCalmAnswer(x *request) {
 	if s.pace == calm && x.code() == lot.Unknown && !x.node.isEnding.Load() {
 		s.failf("calm", "%v", x)

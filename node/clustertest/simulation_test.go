@@ -133,8 +133,8 @@ func (s *sim) logf(format string, args ...any) {
 }
 
 // drawStep picks one of the world's steps, to be run at an awake node. Duplicates act as weights. Two biases steer it
-// towards interesting states: a --keep fault is usually followed by an exit, since it only matters across restarts, and
-// a node without --sname tends to join while another is silent.
+// towards interesting states: a --keep fault is usually followed by an exit, since the flag only matters across restarts,
+// and a node without --sname tends to join while another is silent.
 func (s *sim) drawStep() func(at string) {
 	byKind := map[kind][]func(string){
 		joins:     {s.join, s.restart},
