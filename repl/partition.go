@@ -47,8 +47,8 @@ func partitionNodes(c *call) (answer, error) {
 	return c.answerFault(unreached, err, "partitioned: %s", joinSides(sides))
 }
 
-// splitSides divides each side of a partition into its connected components under the active faults. Two nodes are
-// adjacent if neither direction of their link is blocked.
+// splitSides divides each side of a partition into its connected components under the active faults, for the command's
+// answer only. Two nodes are adjacent if neither direction of their link is blocked.
 func splitSides(sides [][]string, faults []node.FaultState) (parts [][]string) {
 	stopped := make(map[fault.Link]bool)
 	for _, f := range faults {

@@ -8,7 +8,8 @@ import (
 	"parking/lot"
 )
 
-// A Connector opens a session with the node named in a prefix. The caller must call disconnect when it is done.
+// A Connector opens a session with the node named in a prefix. The caller must call disconnect when it is done. See
+// host.ConnectHere for the usual implementation, and the package comment for the whole path.
 type Connector func(ctx context.Context, node string) (s Session, disconnect func(), err error)
 
 // A DownError marks the refusal of a command that never reached its node. Unlike [ErrGone], it doesn't mean that the

@@ -18,7 +18,8 @@ import (
 	"parking/repl/settings"
 )
 
-// DialNode connects to a local node and waits until it is ready for commands. A zero timeout means no limit.
+// DialNode connects to a local node and waits until it is ready for commands. A zero timeout means no limit. It is for
+// subcommands such as "parking attach"; prefixes at a prompt go through [ConnectHere].
 func DialNode(
 	ctx context.Context, env settings.Env, name, cluster string, timeout time.Duration,
 ) (*attach.Client, discover.LiveNode, error) {

@@ -91,7 +91,7 @@ func (h *Node) memberAddresses() map[string]string {
 // Entry returns the node's entry in the runtime directory.
 func (h *Node) Entry() discover.LiveNode { return h.directory.Entry() }
 
-// connectTimeout keeps a prompt from hanging on a node that is paused or not ready.
+// connectTimeout limits how long a prompt waits for another node to become ready. [attach.Dial] has its own timeout.
 const connectTimeout = 3 * time.Second
 
 // ConnectHere returns the connector that own's prompt uses for a prefix such as "gary>". It only reaches nodes on this

@@ -147,8 +147,8 @@ func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (foun
 	return found
 }
 
-// takeOver tries to become the stand-in for every recorded page whenever ended is signalled, until ctx is done. Whoever
-// binds the port first wins.
+// takeOver runs until ctx is done. Each time the signal says that a member has failed or left, it tries to become the
+// stand-in for every recorded page. Whichever node binds the port first wins.
 func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 	var serving sync.WaitGroup
 	defer serving.Wait()

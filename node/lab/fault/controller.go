@@ -19,9 +19,11 @@
 // # How it is enforced
 //
 // The sender does most of the work. A [Transport] wraps the node's network and consults the Table for each packet it
-// sends and each stream it dials: across a cut, packets vanish and streams stall. In case the sender hasn't heard of the
-// cut yet, the receiver's [Guard] blocks inbound traffic too. Serf isn't told of the cut and has to detect it like a
-// real one.
+// sends and each stream it dials. Across a cut, packets vanish, and dials and reads block. Writes appear to succeed, but
+// are discarded, and that stream is reset when the cut heals (conn.go).
+//
+// In case the sender hasn't heard of the cut yet, the receiver's [Guard] also blocks inbound gossip, pushes and most of
+// the core's RPCs. Serf isn't told of the cut and has to detect it like a real one.
 //
 // # Other faults
 //

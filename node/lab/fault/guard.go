@@ -125,7 +125,7 @@ func (g *Guard) Admit(ctx context.Context) error {
 	return nil
 }
 
-// Calls wraps inner so that the core's RPCs go through [Guard.Admit].
+// Calls wraps inner so that the RPCs that [guardedCalls] overrides go through [Guard.Admit]. The others are not checked.
 func (g *Guard) Calls(inner wireconnect.PeerHandler) wireconnect.PeerHandler {
 	return guardedCalls{inner, g}
 }
@@ -245,8 +245,8 @@ func (t *guardedTransport) StreamCh() <-chan net.Conn {
 }
 
 // A vettedConn is an inbound stream that is checked on its first read. Memberlist streams carry recent changes but don't
-// identify the dialler, so any that might have crossed a cut is reset, and memberlist retries later. TLS streams are left
-// to [Guard.Admit].
+// identify the dialler, so any that might have crossed a cut is reset, and memberlist retries later. TLS streams pass,
+// because [Guard.Admit] can check their RPCs individually.
 type vettedConn struct {
 	net.Conn
 	isSuspect func() bool

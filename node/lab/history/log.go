@@ -24,8 +24,8 @@ import (
 // An Archive stores the logs of a cluster's processes on this host, both running and exited. It is safe for
 // concurrent use.
 type Archive interface {
-	// Begin creates a segment in host's log, and deletes all earlier ones but the last. Numbers count up from 0. A
-	// segment that stays empty signals that the log's tail was lost.
+	// Begin creates a segment in host's log, and deletes all but the newest two. Numbers count up from 0. A log that
+	// can't record any more leaves a new segment empty, which tells readers that records are missing.
 	Begin(host lot.Host, number uint64) (Segment, error)
 	// Stored lists all logs. Segments can be large, so implementations may read them lazily.
 	Stored() ([]Stored, error)

@@ -74,8 +74,8 @@ func (a *arrivals) add(o origin, seq uint64) {
 	a.count++
 }
 
-// find returns a change's origin, or the zero value, and the number of direct pushes that carried it. If hasWrapped is
-// true, its records may have been overwritten.
+// find returns a change's origin, which is zero if unknown, and the number of direct pushes that carried it. hasWrapped
+// reports whether the ring buffer has overwritten old arrivals, in which case both results may be incomplete.
 func (a *arrivals) find(id lot.ChangeID) (found origin, copies int, hasWrapped bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

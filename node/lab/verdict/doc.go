@@ -15,6 +15,9 @@
 //   - Each reachable node supplies a final read, its [NodeState]: entries, settings, digest, version vector and running
 //     gates.
 //
+// Collection bypasses injected link faults, so a node on the far side of such a partition is reachable. The history of
+// an exited process is available only if it ran on this machine.
+//
 // A change is identified by its author and sequence number, and a reply lists the changes that it acknowledges. So
 // visibility is recorded rather than inferred. On the other hand, a reply that a node fails to record goes unnoticed.
 //

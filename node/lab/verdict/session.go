@@ -334,7 +334,7 @@ func (s *session) answeredChange(r *history.Record) *changeRecord {
 	return nil
 }
 
-// hasExited reports whether p is gone, as opposed to reachable or merely cut off.
+// hasExited reports whether p is gone, as opposed to reachable or merely unresponsive.
 func (p *process) hasExited() bool { return p.state == nil && !p.unreached }
 
 // isSavedAuthor reports whether p is the synthetic author of entries loaded from a saved lot.

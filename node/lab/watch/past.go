@@ -220,8 +220,8 @@ func lifeEvents(snapshot *Event) (events []*Event) {
 	return events
 }
 
-// setPast installs the backfill, numbered to end just before the first checkpoint. Readers of the backfill skip that
-// checkpoint, so the early events are included in its place.
+// setPast stores events as the backfill, with IDs that lead up to the first checkpoint's. Readers of the backfill skip
+// that checkpoint, so m.early is merged in to give them the events that it covers.
 func (m *merger) setPast(events []*Event) {
 	early := m.early
 	m.early = nil

@@ -89,7 +89,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		}
 		for _, l := range lines {
 			if !hasKey {
-				// Redact the nodes' keys, which would outlast the revocation of a pass.
+				// Redact the nodes' keys. A viewer who saw one would still have access after the pass was revoked.
 				l.JSON = pageField.ReplaceAll(l.JSON, []byte(`$1"`))
 			}
 			if _, err = fmt.Fprintf(w, "id: %d\ndata: %s\n\n", l.ID, l.JSON); err != nil {
