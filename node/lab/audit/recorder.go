@@ -139,13 +139,13 @@ func (a *Auditor) recordGate(g event.Gate) {
 func (a *Auditor) recordFault(f news.FaultChanged) {
 	name := history.ReadFault(f.What).Name
 	isPartition := name == "partition" || name == "isolate"
-	isHealedByUser := f.Transition == news.Healed && f.Reason == ""
+	isPlainHeal := f.Transition == news.Healed && f.Reason == "" // by a command, or because a pause expired
 	switch {
 	case f.Transition == news.Injected && f.Hinders:
 		a.History.Add(history.Record{Kind: history.FaultBegan, First: f.ID, Text: f.What})
 	case f.Transition == news.Healed && f.Part == "":
 		a.History.Add(history.Record{Kind: history.FaultEnded, First: f.ID, Text: f.What})
-	case isHealedByUser && isPartition && len(f.Cut) > 0:
+	case isPlainHeal && isPartition && len(f.Cut) > 0:
 		stillCut := strings.Split(strings.Join(f.Cut, ">"), ">")
 		for _, m := range a.View.All() {
 			if !slices.Contains(stillCut, m.Name) {
@@ -154,7 +154,7 @@ func (a *Auditor) recordFault(f news.FaultChanged) {
 		}
 	}
 	a.inSync.Clear()
-	if a.Kind != replica.DefaultLedger && isHealedByUser {
+	if a.Kind != replica.DefaultLedger && isPlainHeal {
 		for _, h := range a.View.Live() {
 			a.recordInSync(h)
 		}

@@ -132,9 +132,9 @@ func (c *conn) writeLoop() {
 }
 
 func (c *conn) Read(b []byte) (int, error) {
-	if c.isDirect() {
+	if c.canBypassPipe() {
 		n, err := c.Conn.Read(b)
-		if c.isDirect() {
+		if c.canBypassPipe() {
 			return n, err
 		}
 		c.queueReceived(b[:n], err) // a fault was injected while we were blocked
@@ -144,8 +144,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	return c.in.Read(b)
 }
 
-// isDirect reports whether Read can bypass the pipe.
-func (c *conn) isDirect() bool {
+func (c *conn) canBypassPipe() bool {
 	_, in, _ := c.transport.effects(c.to)
 	return !c.receiving.Load() && !in.delaysStreams() && c.blocked() == nil && c.ctx.Err() == nil
 }

@@ -75,7 +75,7 @@
 // Inconclusive corresponds to Jepsen's :valid? :unknown. Any Broken finding outranks it. Besides the cases above, it has
 // these causes:
 //
-//   - A history is absent, truncated or damaged, or the histories span several Raft logs (missing.go). Then only converged
+//   - A history is absent, truncated or damaged, or the histories span several Raft logs (incomplete.go). Then only converged
 //     can pass, and the other checks skip whatever depends on the missing records.
 //   - A running node is unreachable, or the nodes disagree while writes are still arriving.
 //   - A Raft proposer hasn't yet learned that its change committed, so no history has the change's content.

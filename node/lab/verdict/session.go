@@ -145,7 +145,7 @@ func newSession(e Evidence) *session {
 	}
 	s.groupChanges()
 	s.markGateEntries()
-	s.findMissing()
+	s.findIncomplete()
 	s.findSuspectedFaults()
 	return s
 }

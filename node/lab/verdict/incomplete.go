@@ -14,9 +14,9 @@ import (
 	"parking/node/member"
 )
 
-// findMissing looks for gaps in the histories, so that the checks don't mistake missing evidence for a violation. It
+// findIncomplete looks for gaps in the histories, so that the checks don't mistake missing evidence for a violation. It
 // sets s.missing, s.completeSince, s.hasSeveralLogs and each process's hasUnrecordedChanges.
-func (s *session) findMissing() {
+func (s *session) findIncomplete() {
 	var nodes, replaced, parts []string
 	lacksLoad := false
 	for _, p := range s.processes {
