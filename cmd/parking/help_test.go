@@ -77,6 +77,21 @@ func TestUnknownSubcommand(t *testing.T) {
 	}
 }
 
+func TestHelpListsBooleanFlagsWithoutValues(t *testing.T) {
+	for _, args := range [][]string{{"--help"}, {"help", "demo"}, {"completion", "bash", "-h"}} {
+		var out strings.Builder
+		root := rootCommand(newSettings(make(settings.Sources)))
+		root.SetOut(&out)
+		root.SetArgs(args)
+		if err := root.Execute(); err != nil {
+			t.Fatal(err)
+		}
+		if help := out.String(); !strings.Contains(help, "--help  ") || strings.Contains(help, "false") {
+			t.Errorf("parking %v lists a boolean flag with a value:\n%s", args, help)
+		}
+	}
+}
+
 // In a narrow window, the help texts break between words, and descriptions keep their column.
 func TestHelpFitsWindow(t *testing.T) {
 	var out strings.Builder
