@@ -1,4 +1,4 @@
-# Runs the check that contributors run before a pull request. The full .ci/run needs root and isn't run here.
+# Checks every pull request. The full .ci/run needs root and isn't run here.
 name: test
 on:
   push:
@@ -6,6 +6,9 @@ on:
   pull_request:
 permissions:
   contents: read
+env:
+  # Keep this in step with go.mod. go-version-file would install the .0 release, which has none of the security fixes.
+  GO_VERSION: 1.26.x
 jobs:
   quick:
     strategy:
@@ -18,13 +21,37 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
       - uses: actions/setup-node@v5 # without Node, the JavaScript checks would be skipped
         with:
           node-version: 24
       - run: .ci/run quick
 
-  # .ci/run quick always uses the Go release in go.mod, so the newest one needs its own job.
+  race:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+      - run: .ci/run quick_race
+
+  # This isn't a step of .ci/run, because its result depends on an online database as well as on the commit.
+  govulncheck:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
+
+  # .ci/run quick always uses the Go version in go.mod, so the newest one needs its own job.
   newest-go:
     strategy:
       fail-fast: false
