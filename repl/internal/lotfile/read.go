@@ -151,7 +151,8 @@ func Recognize(r io.Reader) bool {
 }
 
 func beginsLikeSavedLot(content []byte) bool {
-	isObject := bytes.HasPrefix(bytes.TrimSpace(content), []byte("{"))
+	content = bytes.TrimSpace(content)
+	isObject := bytes.HasPrefix(content, []byte("{"))
 	return isObject && gjson.GetBytes(content, "format").Raw == strconv.Quote(Format)
 }
 
