@@ -26,7 +26,7 @@ require (
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
 	github.com/thejerf/suture/v4 v4.0.6
-	github.com/tidwall/gjson v1.22.1
+	github.com/tidwall/gjson v1.20.7 // v1.21 misses the format field in some damaged lots
 	github.com/yuin/goldmark v1.8.8
 	go.etcd.io/raft/v3 v3.7.0
 	go.uber.org/goleak v1.3.0

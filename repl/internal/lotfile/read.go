@@ -151,8 +151,7 @@ func Recognize(r io.Reader) bool {
 }
 
 func beginsLikeSavedLot(content []byte) bool {
-	content = bytes.TrimSpace(content)
-	isObject := bytes.HasPrefix(content, []byte("{"))
+	isObject := bytes.HasPrefix(bytes.TrimSpace(content), []byte("{"))
 	return isObject && gjson.GetBytes(content, "format").Raw == strconv.Quote(Format)
 }
 

@@ -203,7 +203,7 @@ func TestBeginningOfSavedLot(t *testing.T) {
 		"": false, "{": false, "{}": false, `[{"format":"parking lot"}]`: false, `{"a":`: false, `{"a" 1}`: false, `{"a":1,}`: false, `{"a":1,7:2}`: false,
 		`{"format":"parking"}`: false, `{"format":1}`: false, `{"a":{"format":"parking lot"}}`: false, `{"Format":"parking lot"}`: false,
 		`{"a":tru,"format":"parking lot"}`: true, `Dear Harry, {"format":"parking lot"}`: false,
-		"\u00a0" + exampleLot: true,
+		"\u00a0" + exampleLot: true, `{"a":NaN,"format":"parking lot"}`: true,
 	} {
 		if got := Recognize(strings.NewReader(text)); got != want {
 			t.Errorf("%.60q begins like a saved lot: %v", text, got)
