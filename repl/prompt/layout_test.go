@@ -87,3 +87,14 @@ func TestMenuBehindWideCharacters(t *testing.T) {
 	s.send("\r")
 	s.waitReport("exec say " + wide + "東京 gates")
 }
+
+// The menu measures whole strings, while the cursor advances rune by rune. They must agree on emoji that have a
+// variation selector, or the menu's columns won't line up.
+func TestMenuAndCursorAgreeOnEmojiWidth(t *testing.T) {
+	for _, text := range []string{"I ❤\ufe0f NY", "1\ufe0f\u20e3"} {
+		got := span{text: text}.width()
+		if want := cursorAt(text, "", 80).col; got != want {
+			t.Errorf("%q is %d columns wide in the menu, want %d", text, got, want)
+		}
+	}
+}
