@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parking/lot"
+	"parking/node/core/lifecycle"
 	"parking/node/lab/saved"
 )
 
@@ -37,15 +38,14 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 		return r, lot.Refuse(lot.Full, "the lot would have %d vehicles in %d spaces, which --ledger raft never allows; nothing was loaded",
 			taken, spaces)
 	}
+	if err := lifecycle.BeforeWrite(n.Life, n.raftLedger == nil && n.RequiredAcks(ctx) == 0); err != nil {
+		return r, err
+	}
 	if err := n.loadSettings(ctx, spaces, gates); err != nil {
 		return r, err
 	}
 	if n.raftLedger == nil {
-		ms := saved.Load(n.Replica, missing)
-		err = saved.AwaitAcks(ctx, n.Replica, ms, n.RequiredAcks(ctx))
-		if err == nil && n.storage != nil {
-			err = n.storage.crdt.CheckStored()
-		}
+		err = n.loadIntoReplica(ctx, missing)
 		r.Loaded = len(missing)
 	} else {
 		r.Loaded, err = n.raftLedger.Load(ctx, missing)
@@ -60,6 +60,22 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 	r.Present = len(vehicles) - r.Loaded
 	r.Spaces = n.Replica.Spaces()
 	return r, err
+}
+
+// loadIntoReplica adds vehicles under the CRDT ledger. It bypasses the ledger's Record, so it makes the same checks
+// before confirming them.
+func (n *Node) loadIntoReplica(ctx context.Context, vehicles []lot.Vehicle) error {
+	acks := n.RequiredAcks(ctx)
+	ms := saved.Load(n.Replica, vehicles)
+	if err := saved.AwaitAcks(ctx, n.Replica, ms, acks); err != nil {
+		return err
+	}
+	if n.storage != nil {
+		if err := n.storage.crdt.CheckStored(); err != nil {
+			return err
+		}
+	}
+	return lifecycle.AfterWrite(n.Life, acks == 0)
 }
 
 // loadSettings records whichever of the two settings differ from the lot's.

@@ -31,6 +31,7 @@ func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, 
 	seed := fmt.Sprint(l.Self, l.Now().UnixNano())
 	for batch := range slices.Chunk(vehicles, loadBatchSize) {
 		var added atomic.Int64
+		var isUnknown atomic.Bool
 		var requests errgroup.Group
 		for _, v := range batch {
 			requests.Go(func() error { // one request per vehicle, since a request has only one timestamp
@@ -39,11 +40,17 @@ func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, 
 				if isAdded {
 					added.Add(1)
 				}
+				if errors.Is(err, lot.Unknown) {
+					isUnknown.Store(true)
+				}
 				return err
 			})
 		}
 		err := requests.Wait()
 		loaded += int(added.Load())
+		if isUnknown.Load() { // the first error may have been a plain refusal
+			return loaded, l.explain(raft.ErrUnknown)
+		}
 		if err != nil {
 			return loaded, err
 		}
@@ -61,6 +68,9 @@ func (l *Ledger) enterWithRetry(write func([]byte) (answer any, err error), comm
 		answer, err := write(command)
 		if errors.Is(err, raft.ErrUnknown) && attempt < maxLoadAttempts {
 			continue
+		}
+		if errors.Is(err, raft.ErrClosed) && attempt > 1 { // the others may still commit an earlier attempt
+			err = raft.ErrUnknown
 		}
 		if err != nil {
 			return false, l.explain(err)

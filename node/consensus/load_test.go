@@ -28,6 +28,8 @@ func TestLoadRepeatsUnansweredRequests(t *testing.T) {
 		"a lost request":                       {[]outcome{lost, {}}, true, nil},
 		"a lost answer":                        {[]outcome{lost, present}, true, nil},
 		"a lost majority":                      {[]outcome{lost, {err: raft.ErrNoLeader}}, false, lot.Unreachable},
+		"a leave before the request":           {[]outcome{{err: raft.ErrClosed}}, false, lot.Unreachable},
+		"a leave after a lost answer":          {[]outcome{lost, {err: raft.ErrClosed}}, false, lot.Unknown},
 		"no answer":                            {[]outcome{lost, lost, lost}, false, lot.Unknown},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"parking/gates"
 	"parking/lot"
+	"parking/node/core/lifecycle"
 	"parking/node/core/replica"
 	"parking/node/event"
 )
@@ -80,12 +81,26 @@ func (n *Node) sendThroughGate(ctx context.Context, m lot.Movement) error {
 	c.AtGate = true
 	c.GateTook = time.Since(c.Start)
 	if err == nil {
-		err = n.Ledger.Confirm(ctx, receipt, r.Acks)
+		err = n.confirmPassage(ctx, receipt, r.Acks)
 	} else if lot.CodeOf(err) == lot.Unreachable { // a lost quorum is the more useful error
 		err = cmp.Or(n.Ledger.CheckQuorum(), err)
 	}
 	n.endCommand(c, receipt, err)
 	return err
+}
+
+// confirmPassage waits for the acknowledgements that a gate's change needs. A leaving node needs at least one for a
+// change from its own gate, because the hand-over may fail.
+func (n *Node) confirmPassage(ctx context.Context, receipt lot.Receipt, acks int) error {
+	isLocal := acks == 0 && receipt.Host == n.Self
+	doubt := lifecycle.AfterWrite(n.Life, isLocal)
+	if doubt == nil {
+		return n.Ledger.Confirm(ctx, receipt, acks)
+	}
+	if err := n.Ledger.Confirm(ctx, receipt, 1); err != nil {
+		return doubt
+	}
+	return nil
 }
 
 // SetSpaces sets the lot's capacity for the whole cluster.
@@ -134,6 +149,9 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 	if n.hasLostName.Load() {
 		return c, lot.Refuse(lot.Unreachable, "another node is called %s now, so this one changes nothing; start it with another --sname",
 			n.Self.Node)
+	}
+	if r.Gate != 0 { // it may never reach the local ledger, which checks the other requests
+		return c, lifecycle.BeforeWrite(n.Life, false)
 	}
 	return c, nil
 }

@@ -30,6 +30,9 @@ import (
 
 // A Node is a member of a cluster. Its methods are safe for concurrent use. Those that write to the lot or contact
 // other nodes block until the node is ready.
+//
+// Once the node starts to leave, a write succeeds only if another node has it. Otherwise it is refused or, if it may have
+// been recorded, fails with the code [lot.Unknown]. After the node has stopped, it can only be read.
 type Node struct {
 	cfg Config
 	Parts
@@ -115,7 +118,7 @@ func (n *Node) initLedger() {
 		Survivors:   func() []lot.Host { return join.Survivors(n.Joiner) },
 		Log:         n.cfg.Log,
 	}, n.Replica, n.Bus, n.Links)
-	n.Ledger = crdtLedger{n.Replica, n.Replicator}
+	n.Ledger = crdtLedger{n.Replica, n.Replicator, n.Life}
 	if n.cfg.NewLedger != nil {
 		n.Ledger = n.cfg.NewLedger(&n.Parts)
 	}

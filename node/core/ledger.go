@@ -8,6 +8,7 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/gaterpc"
 	"parking/node/core/join"
+	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
@@ -51,16 +52,33 @@ type Ledger interface {
 const pushTimeout = 1500 * time.Millisecond
 
 // A crdtLedger applies writes locally and replicates them asynchronously, so it is always available and eventually
-// consistent. The Store provides the local operations, such as Record, and the Replicator those that involve peers.
+// consistent. The Store provides the local operations, and the Replicator those that involve peers.
 type crdtLedger struct {
 	*replica.Store
 	*replicate.Replicator
+	life *lifecycle.Lifecycle
 }
 
 func (crdtLedger) Kind() string              { return replica.DefaultLedger }
 func (crdtLedger) Check(r lot.Request) error { return replica.CheckRequest(r) }
 func (crdtLedger) HasQuorum() bool           { return true }
 func (crdtLedger) CheckQuorum() error        { return nil }
+
+// Record is [replica.Store.Record], except that it doesn't confirm a user's write that would exit with this node.
+func (l crdtLedger) Record(ctx context.Context, r lot.Request) (lot.Receipt, error) {
+	if r.Gate != 0 || len(r.Claims) > 0 { // the gates keep working until they have been handed over
+		return l.Store.Record(ctx, r)
+	}
+	isLocal := r.Acks == 0
+	if err := lifecycle.BeforeWrite(l.life, isLocal); err != nil {
+		return lot.Receipt{Spaces: l.Spaces()}, err
+	}
+	receipt, err := l.Store.Record(ctx, r)
+	if err != nil {
+		return receipt, err
+	}
+	return receipt, lifecycle.AfterWrite(l.life, isLocal)
+}
 
 func (l crdtLedger) Found(settings []lot.Setting) {
 	_, _ = l.Record(context.Background(), lot.Request{Settings: settings}) // can't fail: no peer is involved
