@@ -7,6 +7,7 @@ import (
 
 	"parking/node"
 	"parking/node/core/join"
+	"parking/node/lab/fault"
 )
 
 // A member counts as a copy only if it answers, and one healthy member ends the wait for the others.
@@ -49,4 +50,33 @@ func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
 			t.Errorf("beside an empty node, FindCopies = %v, %v", cutOff, hasSuccessor)
 		}
 	})
+}
+
+// A Raft follower counts if it is merely slow, but not if it can't catch up, even while it is listed as alive.
+func TestLaggingFollowerMustCatchUp(t *testing.T) {
+	useRaft := func(c *node.Config) { c.Ledger = node.RaftLedger }
+	for name, c := range map[string]struct {
+		effect      fault.Effect
+		missesEntry bool
+		want        bool
+	}{
+		"slow":               {fault.Effect{Delay: 300 * time.Millisecond}, true, true},
+		"cut off":            {fault.Effect{Cut: true}, true, false},
+		"cut off, but whole": {fault.Effect{Cut: true}, false, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onLaptops(t, useRaft, func(t *testing.T, l *lab, larry, _, _ *testNode) {
+				_, err := larry.Inject(t.Context(), name, linksBetween([]string{"larry", "gary"}, []string{"harry"}, c.effect))
+				l.must(err)
+				if c.missesEntry {
+					mustEnter(t, larry, "LATE")
+				}
+				l.crash("gary")
+
+				if _, got := join.FindCopies(larry.Joiner); got != c.want {
+					t.Errorf("looking for a copy beside harry: hasSuccessor = %t, want %t", got, c.want)
+				}
+			})
+		})
+	}
 }

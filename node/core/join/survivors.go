@@ -17,6 +17,7 @@ import (
 	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
+	"parking/node/core/wait"
 	"parking/node/member"
 )
 
@@ -79,22 +80,24 @@ func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 }
 
 // canTakeOver reports whether a live member would end up with the lot after this node leaves. Any CRDT replica can
-// merge it. A Raft node may lag, but must already be following the same log: one that restarted empty receives nothing
-// without a quorum.
+// merge it. A Raft node must catch up before ctx is done, because it receives nothing across a cut or without a quorum.
 func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) bool {
 	if !j.hasSharedLog() {
 		return true
 	}
-	theirs, err := replicate.VersionOf(ctx, link, name, j.Replica)
-	if err != nil {
-		return false
-	}
-	for author := range j.Replica.Version().Replicas() {
-		if theirs.Max(author) > 0 {
+	ours := j.Replica.Version() // read once, or steady writes could keep us ahead
+	for {
+		theirs, err := replicate.VersionOf(ctx, link, name, j.Replica)
+		if err != nil {
+			return false
+		}
+		if theirs.Covers(ours) {
 			return true
 		}
+		if !wait.For(ctx, 20*time.Millisecond) {
+			return false
+		}
 	}
-	return false
 }
 
 func askCensus(ctx context.Context, link *peer.Link) (*wire.CountReply, error) {
