@@ -3,7 +3,6 @@ package join
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -138,10 +137,6 @@ func New(cfg Config) *Joiner {
 	return j
 }
 
-// RequirePeer makes Start fail if every address in Join leads back to this node. Call it before Start. It isn't one of the
-// Options because those are public API.
-func RequirePeer(j *Joiner) { j.requiresPeer = true }
-
 const (
 	maxCallers      = 64          // Hello callers queued for the search to dial back
 	rotationTimeout = time.Minute // how long Start waits out a cookie rotation among the nodes in Join
@@ -172,6 +167,10 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinConfigured(ctx); err != nil {
 		return err
 	}
+	needsVehicle := j.requiresPeer && j.search.areAllSelf(j.Join)
+	if needsVehicle && !j.mayGetVehicle(ctx, neighbours) {
+		return j.errOnlySelf()
+	}
 	unreached, err := j.joinNeighbours(ctx, neighbours)
 	if err != nil {
 		return err
@@ -189,6 +188,9 @@ func (j *Joiner) Start(ctx context.Context) error {
 	}
 	if err := ctx.Err(); err != nil {
 		return err
+	}
+	if needsVehicle && j.Replica.Spaces().Taken == 0 {
+		return j.errOnlySelf()
 	}
 	j.Ledger.Open()
 	j.reportLot(j.View.Silent())
@@ -233,10 +235,6 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			j.Bus.Notice("%v; trying again", err)
 			j.Life.Enter(lifecycle.Isolated, nobodyAnswers)
 		}
-	}
-	if j.requiresPeer && j.search.areAllSelf(j.Join) {
-		return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
-			"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
 	}
 	for _, hs := range accepted {
 		err := j.joinNode(ctx, hs)

@@ -1,0 +1,80 @@
+package clustertest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/core/join"
+	"parking/node/lab/simcluster"
+)
+
+const scriptPort = 7946
+
+// launchScript starts a node as a script would be started if it had taken the port of its --join node.
+func (l *lab) launchScript(name string) *testNode {
+	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner) }
+	defer func() { l.beforeRun = nil }()
+	return l.launchAt(scriptPort, name, func(c *node.Config) {
+		c.Join = []string{fmt.Sprintf("%s:%d", simcluster.IP, scriptPort)}
+		c.MustJoin = true
+	})
+}
+
+func TestScriptAtItsJoinAddressUsesNeighbour(t *testing.T) {
+	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
+		mustEnter(t, d.cluster("gary", "harry")[0], "ONE")
+
+		script := d.await(d.launchScript("larry"))
+
+		wantVehicles(t, script, 1)
+	})
+}
+
+func TestScriptAtItsJoinAddressUsesDisk(t *testing.T) {
+	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
+		mustEnter(t, d.cluster("larry", "gary")[0], "ONE")
+		d.settled(10 * time.Second)
+		d.leave("gary")
+		d.leave("larry")
+
+		script := d.await(d.launchScript("larry"))
+
+		if _, in := script.Vehicle("ONE"); !in {
+			t.Errorf("starting from a stored lot: got %d vehicles, want ONE", script.Spaces().Taken)
+		}
+	})
+}
+
+// Joining would make the neighbour stop dialling that address, or found a Raft group that loses its majority at once.
+func TestScriptAtItsJoinAddressLeavesEmptyNeighbourAlone(t *testing.T) {
+	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
+		gary := d.start("gary")
+
+		err := d.awaitRefusal(d.launchScript("larry"))
+
+		if _, ok := errors.AsType[*join.UnreachableError](err); !ok {
+			t.Errorf("starting beside an empty neighbour: got %v, want an UnreachableError", err)
+		}
+		if members := gary.Members(); slices.ContainsFunc(members, func(m node.Member) bool { return !m.Self }) {
+			t.Errorf("after the script has failed, gary lists %v, want only itself", members)
+		}
+	})
+}
+
+func TestScriptAtItsJoinAddressFailsWithoutPull(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+		mustEnter(t, l.cluster("gary", "harry")[0], "ONE")
+		l.crash("harry") // gary has the vehicle, but can't pass it on without a majority
+
+		err := l.awaitRefusal(l.launchScript("larry"))
+
+		if _, ok := errors.AsType[*join.UnreachableError](err); !ok {
+			t.Errorf("starting beside a lot without a majority: got %v, want an UnreachableError", err)
+		}
+	})
+}

@@ -1,0 +1,43 @@
+package join
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
+)
+
+// RequirePeer makes Start fail if every address in Join leads back to this node, unless it gets a vehicle from its disk
+// or from a neighbour. Call it before Start. It isn't one of the Options because those are public API.
+func RequirePeer(j *Joiner) { j.requiresPeer = true }
+
+func (j *Joiner) errOnlySelf() error {
+	return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
+		"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
+}
+
+// mayGetVehicle reports whether this node or one of its neighbours has a vehicle. It asks without joining, because an
+// empty neighbour may be waiting for the same address. That neighbour would stop dialling it, or found a Raft group with
+// a node that is about to exit.
+func (j *Joiner) mayGetVehicle(ctx context.Context, neighbours []cluster.Neighbour) bool {
+	if j.Replica.Spaces().Taken > 0 {
+		return true
+	}
+	var ours crdt.Digest
+	j.Replica.View(func(d *crdt.Document) { ours = d.VehicleDigest() })
+	return slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool {
+		link := peer.NewLink(directDialer{j.Network}, j.Credentials, n.Name, n.Addr)
+		defer link.Close()
+		asking, cancel := context.WithTimeout(ctx, liveMemberTimeout)
+		defer cancel()
+		reply, err := link.Digest(asking, connect.NewRequest(&wire.DigestRequest{}))
+		return err == nil && !bytes.Equal(reply.Msg.GetVehicles(), ours[:])
+	})
+}
