@@ -34,8 +34,7 @@ func CheckNodeFlags(flags []string) error {
 const (
 	// joiningQuery asks a node whether it's still joining its Raft group. Unlike a command, it doesn't appear on live pages.
 	joiningQuery = "status joining:"
-	// voteTimeout allows for several round trips on the slowest link that Raft tolerates. It runs out when the leader
-	// is holding the vote for a dead voter with a disk, which it does for a minute.
+	// voteTimeout allows for several round trips on the slowest link that Raft tolerates.
 	voteTimeout = 5 * time.Second
 )
 

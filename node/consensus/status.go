@@ -86,11 +86,26 @@ func (l *Ledger) isJoining(s raft.Status) bool {
 		return false
 	case s.IsFounded:
 		vs := l.countVoters(s)
+		if l.isVoteReserved(s, vs) {
+			return false
+		}
 		return s.Leader != 0 || vs.reachable >= vs.quorum()
 	case l.transport.peerInOtherGroup() != "":
 		return s.Leader != 0 // only a leader can admit this node
 	}
 	return len(l.View.Silent()) == 0 // no group is bootstrapped while an unreachable member may already have one
+}
+
+// isVoteReserved reports whether this node has caught up, but will stay a learner because the leader is keeping the vote
+// for a missing voter with a disk. A new node has never met that voter, so it assumes that the leader is set up alike.
+func (l *Ledger) isVoteReserved(s raft.Status, vs voterStatus) bool {
+	isSettledLearner := s.IsCurrent && slices.Contains(s.Learners, s.Self.ID) && len(s.OldVoters) == 0
+	if !isSettledLearner || vs.voters < 3 || vs.reachable == vs.voters { // a group of two has a vote to spare
+		return false
+	}
+	// The leader doesn't wait for a voter that has restarted without its disk, which this node may be.
+	mayBeThatVoter := l.Journal == nil && len(l.View.Silent()) == 0
+	return !mayBeThatVoter && l.transport.keepsLog(s.Leader)
 }
 
 // Awaited says what this node is waiting for in order to join the group. It returns "" once the node has joined, at

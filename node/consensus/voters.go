@@ -92,6 +92,13 @@ func (t *transport) unheard() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return t.nodes[name] != nil && t.nodes[name].peer.ID != 0 })
 }
 
+// keepsLog reports whether member id is known to have a disk.
+func (t *transport) keepsLog(id raft.ID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.hasDisk[id]
+}
+
 // isReplaced reports whether the node that was member id is now running with a different ID and log. The caller must
 // hold t.mu.
 func (t *transport) isReplaced(id raft.ID) bool {

@@ -1,0 +1,59 @@
+package clustertest
+
+import (
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/consensus"
+)
+
+// A session's "start" waits while IsJoining is true. That must last until the new node has the missing voter's vote,
+// unless the leader is keeping it for that voter.
+func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
+	for name, c := range map[string]struct {
+		votersHaveDisks, isPaused bool
+		newcomer                  string
+		hasDisk, wantVote         bool
+	}{
+		"paused voter with a disk":      {votersHaveDisks: true, isPaused: true, newcomer: "moe", hasDisk: true},
+		"the same, without an own disk": {votersHaveDisks: true, isPaused: true, newcomer: "moe"},
+		"killed voter with a disk":      {votersHaveDisks: true, newcomer: "moe", hasDisk: true},
+		"voter back without its disk":   {votersHaveDisks: true, newcomer: "gary", wantVote: true},
+		"killed voter without a disk":   {newcomer: "moe", hasDisk: true, wantVote: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.addDisks(node.RaftLedger, 0)
+				keepDiskIf := func(hasDisk bool) func(*node.Config) {
+					return func(cfg *node.Config) {
+						if !hasDisk {
+							cfg.Data = nil
+						}
+					}
+				}
+				for _, name := range []string{"larry", "gary", "harry"} {
+					l.start(name, keepDiskIf(c.votersHaveDisks))
+				}
+				larry := l.get("larry")
+				l.eventually(10*time.Second, "three voters", func() bool { return len(larry.Status().Group.Voters) == 3 })
+				l.settled(10 * time.Second)
+				if c.isPaused {
+					_, err := larry.Pause(t.Context(), "gary", 0, "pause gary")
+					l.must(err)
+				} else {
+					l.crash("gary")
+				}
+				l.eventually(10*time.Second, "gary's failure", func() bool { return len(larry.View.Others()) == 1 })
+				l.net.SetDelay(20 * time.Millisecond) // leaves time between catching up and being promoted
+
+				n := l.start(c.newcomer, keepDiskIf(c.hasDisk))
+				l.eventually(3*time.Second, "the end of the wait", func() bool { return !consensus.IsJoining(n.Status().Group) })
+
+				if got := n.Status().Group.IsVoter; got != c.wantVote {
+					t.Errorf("when %s stopped waiting, IsVoter = %t, want %t", n.Name(), got, c.wantVote)
+				}
+			})
+		})
+	}
+}
