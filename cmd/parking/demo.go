@@ -132,7 +132,7 @@ the shorter "partition" session.`,
 			if err != nil {
 				return err
 			}
-			if err := script.CheckCommands(); err != nil {
+			if err := script.CheckForComparison(); err != nil {
 				return err
 			}
 			if script.Ledger != "" {

@@ -16,13 +16,19 @@ import (
 
 // CheckCommands returns a [*repl.LineError] for the first command that must succeed but never can. It isn't part of
 // [Parse] because it only applies to real processes: in a browser tab, one node can restart another.
-func (s *Script) CheckCommands() error {
+func (s *Script) CheckCommands() error { return s.checkCommandsExcept(nil) }
+
+// CheckForComparison is like [Script.CheckCommands], but allows "ui". A comparison accepts any answer, and that refusal
+// doesn't distort its results.
+func (s *Script) CheckForComparison() error { return s.checkCommandsExcept(errNoPage) }
+
+func (s *Script) checkCommandsExcept(allowed error) error {
 	for _, l := range s.lines {
 		c := l.command
 		if c == nil || c.wantRefusal || c.mayRefuse || len(c.expectedOnRaft) > 0 {
 			continue
 		}
-		if err := c.checkPlayable(); err != nil {
+		if err := c.checkPlayable(); err != nil && !errors.Is(err, allowed) {
 			return &repl.LineError{Source: s.File, Line: l.number, Err: err}
 		}
 	}
@@ -45,13 +51,16 @@ func (c *command) checkPlayable() error {
 		return fmt.Errorf(`"watch" never finishes; write "%s> await CONDITION", or pass --stay and type "watch" afterwards`, c.node)
 	case "ui":
 		if !c.hasPage {
-			return errors.New(`a session's nodes don't serve a live page; remove this line and run "parking demo" with --ui`)
+			return errNoPage
 		}
 	}
 	return line.CheckUsage()
 }
 
-var errSleep = errors.New(`a session can't sleep; wait for a condition instead, with "NAME> await CONDITION"`)
+var (
+	errNoPage = errors.New(`a session's nodes don't serve a live page; remove this line and run "parking demo" with --ui`)
+	errSleep  = errors.New(`a session can't sleep; wait for a condition instead, with "NAME> await CONDITION"`)
+)
 
 // startAdvice matches a refusal's advice to start a node from a shell, where it wouldn't find the session's cluster.
 var startAdvice = regexp.MustCompile(phrase.StartAnother + `parking --sname (\S+)`)

@@ -40,3 +40,19 @@ func TestCheckCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckForComparison(t *testing.T) {
+	for lines, want := range map[string]string{
+		"larry> ui":                        "<nil>",
+		"larry> ui\nlarry> gaet 1 enter A": "x.park:3: unknown command gaet",
+		"larry> watch gates":               `"watch" never finishes`,
+	} {
+		script, err := Parse("x.park", strings.NewReader("start larry gary\n"+lines))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(script.CheckForComparison()); !strings.Contains(got, want) {
+			t.Errorf("checking %q: got %s, want %s", lines, got, want)
+		}
+	}
+}
