@@ -197,7 +197,7 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 	case node.GatesSplit:
 		return eventDescription{
 			symbol: opt.paintWarning("!"),
-			text:   gates + " ran on two nodes; the higher epoch wins",
+			text:   gates + " ran on two nodes",
 			kind:   "gates_split",
 			fields: object{{"gates", e.Gates}},
 		}

@@ -50,7 +50,7 @@ func TestRenderEvent(t *testing.T) {
 		{node.Event{Kind: node.GatesRun, Gates: []lot.GateID{1, 3}, Node: "larry", From: "gary", Yours: true}, "# larry took gates 1 3 while you were cut off"},
 		{node.Event{Kind: node.GatesRun, Gates: []lot.GateID{2}, Node: "larry", From: "gary"}, "# larry took gate 2 because it could not reach gary"},
 		{node.Event{Kind: node.GatesClosed, Gates: []lot.GateID{3, 4}, Reason: "set gates 2"}, "# gates 3 4 closed (set gates 2)"},
-		{node.Event{Kind: node.GatesSplit, Gates: []lot.GateID{1, 2}}, "! gates 1 2 ran on two nodes; the higher epoch wins"},
+		{node.Event{Kind: node.GatesSplit, Gates: []lot.GateID{1, 2}}, "! gates 1 2 ran on two nodes"},
 		{node.Event{Kind: node.GateCrashed, Gate: 2, Reason: "told to"}, "x gate 2 crashed here (told to); started again"},
 		{node.Event{Kind: node.SettingSet, Reason: "spaces", Count: 120, Node: "gary"}, "= spaces set to 120               gary"},
 		{node.Event{Kind: node.StateJoined, Count: 12, Gone: 3}, "= caught up: 12 vehicles came, 3 left"},
