@@ -37,6 +37,7 @@ func TestLinksFollowMembers(t *testing.T) {
 			if c.members != "" {
 				members = strings.Split(c.members, ", ")
 			}
+			time.Sleep(keepAliveTimeout) // a new member can't be declared dead before that
 			l.sees(members...)
 			k, linked := l.Link("gary")
 			client, called := l.Client("gary")

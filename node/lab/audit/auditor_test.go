@@ -277,6 +277,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 		saved.Load(s.nodes[2].Ledger, []lot.Vehicle{{Plate: "C", Entry: lot.Entry{Gate: 10, Node: "moe", Since: since}}, {Plate: "D", Entry: lot.Entry{Gate: 12, Node: "n1", Since: since}}})
 		s.exchange()
 		s.nodes[3].end("")
+		time.Sleep(time.Second) // a new member can't be declared dead at once
 		s.setStatus("n4", member.Failed)
 		stories := make(map[string]bool)
 		for _, n := range s.nodes[:3] {

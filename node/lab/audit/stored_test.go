@@ -102,6 +102,7 @@ func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 			s.exit(dead, "A")
 			s.exchange()
 			dead.cutOff()
+			time.Sleep(time.Second) // a new member can't be declared dead at once
 			s.setStatus("n4", member.Failed)
 			want := before
 			if kind != replica.DefaultLedger {
