@@ -89,8 +89,13 @@ func (s *sim) observe(n *testNode) {
 
 // In a calm world, every request has a definite outcome unless its node is leaving, and crdtModel excuses no loss.
 func (s *sim) checkCalmAnswer(x *request) {
-	if s.pace == calm && x.code() == lot.Unknown && !x.node.isEnding.Load() {
+	if s.pace != calm || x.code() != lot.Unknown {
+		return
+	}
+	if !x.node.isEnding.Load() {
 		s.failf("calm", "%v", x)
+	} else if s.isRaft() && s.disk != "none" { // it may still commit, and a restarted node has only a snapshot of it
+		s.note(recordGone)
 	}
 }
 
@@ -355,7 +360,8 @@ func (s *sim) checkVerdict(n *testNode) {
 	for _, o := range s.exited {
 		_, hasMet := s.met.Load([2]lot.Host{n.Self, o.Self})
 		isRemote := s.computers != oneComputer && o.Name() != n.Name()
-		if r.Outcome == verdict.Kept && isRemote && hasMet && s.hasOwnChanges(o) {
+		wroteToOtherLot := s.is(twoLots) && n.Version().Max(o.Replica.Self()) == 0 // a verdict judges only its own lot
+		if r.Outcome == verdict.Kept && isRemote && hasMet && s.hasOwnChanges(o) && !wroteToOtherLot {
 			s.failf("verdict", "the verdict at %s is kept, although %v has ended with its history", n.Name(), o.Self)
 		}
 	}
