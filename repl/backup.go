@@ -7,7 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 
 	"parking/lot"
 	"parking/repl/internal/lotfile"
@@ -24,7 +26,8 @@ type backup struct {
 	path   string            // the file to be replaced
 	sample map[entryKey]bool // entries from that file
 	reason string            // why the file must be kept, for the user; empty if it needn't be
-	suffix string            // once the copy exists, what its name adds to path
+	target string            // set if the copy has to go next to the target of path, a symbolic link
+	suffix string            // once the copy exists, what its name adds to path or target
 }
 
 // An entryKey identifies an entry in a way that survives load, which normalizes plates and truncates times.
@@ -51,7 +54,7 @@ func planBackup(path string) *backup {
 	case err != nil:
 		b.reason = "appears to be damaged"
 	case len(vehicles) > 0:
-		b.reason = "appears to hold a different lot"
+		b.reason = "shares no entry with the current lot"
 	}
 	for _, v := range vehicles {
 		for _, key := range entryKeys(v) {
@@ -73,17 +76,19 @@ func (b *backup) compare(v lot.Vehicle) {
 	}
 }
 
-// create copies the old file to the first free name of FILE.bak, FILE.bak2 and so on, if it must be kept. Renaming it
-// would leave no FILE after a crash, and not every file system has hard links.
+// create copies the old file if it must be kept. Renaming it would leave no FILE after a crash, and not every file system
+// has hard links.
 func (b *backup) create() error {
 	if b.reason == "" {
 		return nil
 	}
-	suffix := ".bak"
-	err := copyToNewFile(b.path, b.path+suffix)
-	for n := 2; errors.Is(err, fs.ErrExist); n++ {
-		suffix = fmt.Sprintf(".bak%d", n)
-		err = copyToNewFile(b.path, b.path+suffix)
+	suffix, err := copyToFreeName(b.path)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		// Saving through a link writes only to its target's directory, so the link's own may be read-only.
+		if target, linkErr := filepath.EvalSymlinks(b.path); linkErr == nil {
+			b.target = target
+			suffix, err = copyToFreeName(target)
+		}
 	}
 	if err != nil {
 		return lot.Refuse(lot.Refused, "the old file %s, and backing it up failed: %v; save to another file", b.reason, FileCause(err))
@@ -95,8 +100,19 @@ func (b *backup) create() error {
 // discard removes the copy after a failed save, which has left the original in place.
 func (b *backup) discard() {
 	if b.suffix != "" {
-		_ = os.Remove(b.path + b.suffix)
+		_ = os.Remove(cmp.Or(b.target, b.path) + b.suffix)
 	}
+}
+
+// copyToFreeName copies FILE to the first free name of FILE.bak, FILE.bak2 and so on, and returns that name's suffix.
+func copyToFreeName(path string) (suffix string, err error) {
+	suffix = ".bak"
+	err = copyToNewFile(path, path+suffix)
+	for n := 2; errors.Is(err, fs.ErrExist); n++ {
+		suffix = fmt.Sprintf(".bak%d", n)
+		err = copyToNewFile(path, path+suffix)
+	}
+	return suffix, err
 }
 
 // copyToNewFile makes a durable copy of a file. It never overwrites anything, and cleans up if it fails.

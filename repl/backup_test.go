@@ -63,7 +63,7 @@ func saveSmallLot(t *testing.T, dir, name string) (remarks string, err error) {
 }
 
 func TestSaveKeepsUnrelatedLot(t *testing.T) {
-	const different, damaged = "hold a different lot", "be damaged"
+	const different, damaged = "shares no entry with the current lot", "appears to be damaged"
 	later := strings.Replace(sharedVehicle, "12:00", "13:00", 1)
 	conflict := strings.Replace(later, "}", `,"conflicts":[{"gate":2,"node":"gary","since":"2026-03-01T12:00:00Z"}]}`, 1)
 	edited := `{"Plate":" ABC 123 ","gate":2,"node":"moe","since":"2026-03-01 13:00:00.0004+01:00"}`
@@ -89,7 +89,7 @@ func TestSaveKeepsUnrelatedLot(t *testing.T) {
 			writeFiles(t, dir, map[string]string{"lot": c.old})
 			var wantNote, wantBackup string
 			if c.reason != "" {
-				wantNote = "note: kept the old file as lot.bak because it appears to " + c.reason + "\n"
+				wantNote = "note: kept the old file as lot.bak because it " + c.reason + "\n"
 				wantBackup = c.old
 			}
 			if note, err := saveSmallLot(t, dir, "lot"); err != nil || note != wantNote {
