@@ -12,7 +12,8 @@ var trackEntryCommand = &Command{
 	Args:    "PLATE GATE",
 	Help:    "record an entry here",
 	Example: `track_entry "ABC 123" 1`,
-	More:    "This node records the entry without asking the gate, so the gate is only a label. " + plateRule,
+	More: "This node records the entry without asking the gate, so the gate is only a label. " + plateRule +
+		" If the lot is full, crdt records the entry and only warns, whereas raft refuses it.",
 	group:   startHere,
 	minArgs: 2,
 	maxArgs: 2,

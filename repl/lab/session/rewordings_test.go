@@ -241,7 +241,7 @@ func TestRewordingsAreInOrder(t *testing.T) {
 	for _, r := range releases() {
 		versions = append(versions, r.version)
 	}
-	want := []string{"0.5.0", "0.4.0", "0.3.0", "0.2.0", "0.1.0, third build", "0.1.0, second build", "0.1.0, first build"}
+	want := []string{"0.6.0", "0.5.0", "0.4.0", "0.3.0", "0.2.0", "0.1.0, third build", "0.1.0, second build", "0.1.0, first build"}
 	if !slices.Equal(versions, want) {
 		t.Errorf("the sections are %q, want %q", versions, want)
 	}
@@ -294,7 +294,7 @@ func TestMessagesOfRelease050(t *testing.T) {
 		{`crdt allows this loss. With "set ack 1", a node answers only after another node has the change.`,
 			"crdt allows this loss. After the command set ack 1, a node answers only when another node has the change."},
 	} {
-		if got := earlierAnswers(c[0])[0]; got != c[1] {
+		if got := earlierAnswers(c[0])[1]; got != c[1] {
 			t.Errorf("got  %s\nwant %s", got, c[1])
 		}
 	}
@@ -320,7 +320,7 @@ func TestRefusalsOfRelease040(t *testing.T) {
 			"a voter that ran without --data had its log only in memory, so a restart does not bring its vote back" + prevent},
 		{"try again in a moment", ", and type status at the others if this lasts"},
 	} {
-		if got := earlierAnswers(c[0] + c[1])[1]; got != c[0] {
+		if got := earlierAnswers(c[0] + c[1])[2]; got != c[0] {
 			t.Errorf("0.4.0 has said %q, and not %q", c[0], got)
 		}
 	}
@@ -356,6 +356,20 @@ func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 		a := answer{document: fmt.Sprintf(`{"error":%q}`, c.now)}
 		if got := a.matchesOldWording([]expectation{e}); got != c.want {
 			t.Errorf("%q meets %s: %v, want %v", c.now, line, got, c.want)
+		}
+	}
+}
+
+// Each pair is an answer in its current wording and as 0.6.0 printed it.
+func TestMessagesOfRelease060(t *testing.T) {
+	for _, c := range [][2]string{
+		{"crdt promises that all nodes agree in the end, and that no acknowledged change is lost while a node that has it survives.",
+			"crdt promises that all nodes agree in the end, and that no acknowledged change is lost."},
+		{"note: kept the old file as lot.bak because it shares no entry with the current lot",
+			"note: kept the old file as lot.bak because it appears to hold a different lot"},
+	} {
+		if got := earlierAnswers(c[0])[0]; got != c[1] {
+			t.Errorf("translating %q:\ngot  %s\nwant %s", c[0], got, c[1])
 		}
 	}
 }
