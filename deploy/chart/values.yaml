@@ -131,6 +131,12 @@ podDisruptionBudget:
 # DoNotSchedule it must, but pods still share a machine if there are too few machines, unless
 # minDomains is the number of replicas. If a constraint has no labelSelector, it applies to
 # the nodes of this release.
+#
+# On machines without a zone label, a zone constraint disables the hostname constraint too.
+# So as long as this list is unchanged, the chart replaces the zone constraint with a
+# preferred podAntiAffinity, which it adds to affinity. If you change the list or set
+# affinity.podAntiAffinity (even to {}), both values are used as written; in that case,
+# leave out the zone constraint unless your machines have zones.
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname

@@ -19,6 +19,17 @@ capabilities:
   drop: [ALL]
 {{- end }}
 
+{{/* A podAntiAffinity that favors the zone with the fewest nodes of this release. */}}
+{{- define "parking.zoneAntiAffinity" -}}
+preferredDuringSchedulingIgnoredDuringExecution:
+  - weight: 100
+    podAffinityTerm:
+      topologyKey: topology.kubernetes.io/zone
+      labelSelector:
+        matchLabels:
+          {{- include "parking.nodes" . | nindent 10 }}
+{{- end }}
+
 {{- define "parking.mounts" -}}
 - name: settings
   mountPath: /etc/parking/settings

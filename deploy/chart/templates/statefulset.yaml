@@ -1,4 +1,22 @@
 {{- $persistence := include "parking.persistence" . -}}
+{{- $constraints := .Values.topologySpreadConstraints -}}
+{{- $affinity := default dict .Values.affinity -}}
+{{- /*
+When it scores soft spread constraints, the scheduler skips any machine that is missing one
+of their topology keys, so on a cluster without zones the default zone constraint would
+disable the hostname constraint too. Replace it with a preferred anti-affinity, unless the
+user has a podAntiAffinity, even an empty one.
+
+$defaults must match values.yaml. The comparison uses JSON because a number is a float64
+in a values file but an int64 with --set.
+*/ -}}
+{{- $hostname := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "ScheduleAnyway" -}}
+{{- $zone := dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway" -}}
+{{- $defaults := list $hostname $zone -}}
+{{- if and (eq (toJson $constraints) (toJson $defaults)) (kindIs "invalid" $affinity.podAntiAffinity) -}}
+{{- $constraints = list $hostname -}}
+{{- $affinity = set (deepCopy $affinity) "podAntiAffinity" (include "parking.zoneAntiAffinity" . | fromYaml) -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -107,7 +125,7 @@ spec:
             {{- end }}
       volumes:
         {{- include "parking.volumes" . | nindent 8 }}
-      {{- with .Values.topologySpreadConstraints }}
+      {{- with $constraints }}
       topologySpreadConstraints:
         {{- range . }}
         {{- $constraint := deepCopy . }}
@@ -117,7 +135,7 @@ spec:
         - {{ toYaml $constraint | nindent 10 | trim }}
         {{- end }}
       {{- end }}
-      {{- with .Values.affinity }}
+      {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
