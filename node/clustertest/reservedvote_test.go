@@ -1,11 +1,13 @@
 package clustertest
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"parking/node"
 	"parking/node/consensus"
+	"parking/node/disk"
 )
 
 // A session's "start" waits while IsJoining is true. That must last until the new node has the missing voter's vote,
@@ -24,7 +26,14 @@ func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
-				l.addDisks(node.RaftLedger, 0)
+				d := l.addDisks(node.RaftLedger, 0)
+				var isSlow atomic.Bool // a slow voter leaves time between catching up and being promoted
+				d.byName["harry"] = &disk.Memory{BeforeSync: func() error {
+					if isSlow.Load() {
+						time.Sleep(150 * time.Millisecond)
+					}
+					return nil
+				}}
 				keepDiskIf := func(hasDisk bool) func(*node.Config) {
 					return func(cfg *node.Config) {
 						if !hasDisk {
@@ -45,7 +54,7 @@ func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 					l.crash("gary")
 				}
 				l.eventually(10*time.Second, "gary's failure", func() bool { return len(larry.View.Others()) == 1 })
-				l.net.SetDelay(20 * time.Millisecond) // leaves time between catching up and being promoted
+				isSlow.Store(true)
 
 				n := l.start(c.newcomer, keepDiskIf(c.hasDisk))
 				l.eventually(3*time.Second, "the end of the wait", func() bool { return !consensus.IsJoining(n.Status().Group) })
