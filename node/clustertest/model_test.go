@@ -121,6 +121,7 @@ func (m *crdtModel) checkFailure(x *request) {
 	case code == lot.Full && (!x.byGate || x.out || !x.wasFull):
 		m.failf("refused as full, but the lot was full on no node: %v", x)
 	case code == lot.Unknown && x.acks > 0: // written, but not acknowledged by enough nodes
+	case x.node.isEnding.Load() && (code == lot.Unreachable || code == lot.Unknown): // the node's leave overtook the request
 	case code != lot.Present && code != lot.Absent && code != lot.Range && !x.byGate:
 		m.failf("refused for a reason that its node could not have: %v", x)
 	}
