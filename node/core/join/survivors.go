@@ -29,6 +29,9 @@ const (
 	liveMemberTimeout   = 2 * time.Second
 )
 
+// catchUpInterval is how often a leaving node checks whether a Raft follower has caught up.
+const catchUpInterval = 20 * time.Millisecond
+
 // Survivors returns the other processes that may still be running with the lot. It asks each one directly, because an
 // injected partition can hide a crash or restart from the view. A process that doesn't reply counts as a survivor. One
 // that is leaving doesn't, or nodes that leave together would each rely on the other's copy.
@@ -49,7 +52,8 @@ func Survivors(j *Joiner) []lot.Host {
 // members that reply, since the view lists even a suspended laptop as alive for several seconds.
 //
 // It returns with hasSuccessor set as soon as it finds a live member that can take over. Otherwise cutOff lists the
-// members that are marked as failed but reply that they have a lot, as happens across an injected partition.
+// members that have a lot but get no more changes from this node: those that reply although they are marked as failed, as
+// happens across an injected partition, and Raft followers that didn't catch up.
 func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 	search, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -70,32 +74,37 @@ func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 		if m.Status != member.Alive {
 			return !reply.GetLacksLot()
 		}
-		if j.canTakeOver(ctx, link, m.Name) {
+		ok, isLagging := j.canTakeOver(ctx, link, m.Name)
+		if ok {
 			found.Store(true)
 			stop()
 		}
-		return false
+		return isLagging
 	})
 	return cutOff, found.Load()
 }
 
 // canTakeOver reports whether a live member would end up with the lot after this node leaves. Any CRDT replica can
 // merge it. A Raft node must catch up before ctx is done, because it receives nothing across a cut or without a quorum.
-func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) bool {
+// If it doesn't, isLagging reports whether it at least follows the same log.
+func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) (ok, isLagging bool) {
 	if !j.hasSharedLog() {
-		return true
+		return true, false
 	}
 	ours := j.Replica.Version() // read once, or steady writes could keep us ahead
 	for {
 		theirs, err := replicate.VersionOf(ctx, link, name, j.Replica)
 		if err != nil {
-			return false
+			return false, isLagging
 		}
 		if theirs.Covers(ours) {
-			return true
+			return true, false
 		}
-		if !wait.For(ctx, 20*time.Millisecond) {
-			return false
+		for author := range ours.Replicas() {
+			isLagging = isLagging || theirs.Max(author) > 0
+		}
+		if !wait.For(ctx, catchUpInterval) {
+			return false, isLagging
 		}
 	}
 }
