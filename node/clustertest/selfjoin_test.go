@@ -2,7 +2,6 @@ package clustertest
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"parking/node"
 	"parking/node/core/join"
 	"parking/node/lab/simcluster"
+	"parking/node/member"
 )
 
 const scriptPort = 7946
@@ -19,7 +19,7 @@ func (l *lab) launchScript(name string) *testNode {
 	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner) }
 	defer func() { l.beforeRun = nil }()
 	return l.launchAt(scriptPort, name, func(c *node.Config) {
-		c.Join = []string{fmt.Sprintf("%s:%d", simcluster.IP, scriptPort)}
+		c.Join = addrs(scriptPort, 1)
 		c.MustJoin = true
 	})
 }
@@ -77,4 +77,42 @@ func TestScriptAtItsJoinAddressFailsWithoutPull(t *testing.T) {
 			t.Errorf("starting beside a lot without a majority: got %v, want an UnreachableError", err)
 		}
 	})
+}
+
+// Under the name of a stopped voter but without its log, the script would make the leader drop that vote.
+func TestScriptAtItsJoinAddressAvoidsVotersName(t *testing.T) {
+	for name, c := range map[string]struct {
+		ledger   string
+		isScript bool
+		stored   []string
+		want     string
+	}{
+		"raft":               {node.RaftLedger, true, nil, "script"},
+		"raft with the data": {node.RaftLedger, true, []string{"larry"}, "larry"},
+		"raft at a prompt":   {node.RaftLedger, false, nil, "larry"},
+		"crdt":               {node.Ledger, true, nil, "larry"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.addDisks(c.ledger, 0)
+				gary := l.cluster("larry", "gary", "harry")[1]
+				l.leave("larry")
+				l.settled(10 * time.Second)
+				n := l.newcomer(scriptPort)
+				n.Kind = c.ledger
+				n.RequiresPeer = c.isScript
+				n.Stored = c.stored
+				n.Join = addrs(scriptPort, 1)
+				n.Found = []string{gary.Addr()}
+				n.IsLocal = func(string) bool { return true }
+				n.Listen = func() (member.Transport, error) { return l.net.Host(simcluster.IP, scriptPort) }
+
+				got, err := n.ChooseName(t.Context())
+
+				if got != c.want || err != nil {
+					t.Errorf("choosing a name while larry is down: got %q, %v; want %q", got, err, c.want)
+				}
+			})
+		})
+	}
 }

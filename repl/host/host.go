@@ -124,8 +124,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, h.wrapDataError(err)
 	}
-	if s.Scripted() && !s.IsSet("bind") {
-		// If the --join node is local and down, the script may have taken its port. Joining itself would yield an empty lot.
+	if requiresPeer(s) {
 		join.RequirePeer(h.Joiner)
 	}
 	if err = h.updateFallback(note); err != nil {

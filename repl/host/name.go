@@ -141,6 +141,7 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 		Stored:     preferredLots(s),
 		Taken:      slices.Clone(ns.excluded),
 	}
+	n.RequiresPeer = requiresPeer(s)
 	if s.Seeds != nil {
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}
@@ -261,6 +262,10 @@ func mustJoin(s *settings.Settings) bool {
 	}
 	return isDefaultName(s.Name) || !slices.Contains(storedLots(s), s.Name)
 }
+
+// requiresPeer reports whether the node must not settle for joining itself. If a script's --join node is local and down,
+// the script may have taken its port, and would answer for an empty lot.
+func requiresPeer(s *settings.Settings) bool { return s.Scripted() && !s.IsSet("bind") }
 
 // isDefaultName reports whether name is larry, the name that a cluster's first node picks.
 func isDefaultName(name string) bool { return name == lot.FreeName(nil) }

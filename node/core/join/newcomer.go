@@ -31,6 +31,8 @@ type Newcomer struct {
 	// Certify issues credentials for an arbitrary identity.
 	Certify func(h lot.Host) (peer.Credentials, error)
 	Kind    string // ledger type
+	// RequiresPeer is set if the node will be started with [RequirePeer].
+	RequiresPeer bool
 
 	RuntimeDir string
 	IsLocal    func(addr string) bool
@@ -89,6 +91,7 @@ type nameQuery struct {
 	self        lot.Host
 	credentials peer.Credentials
 	contacts    map[string]*contact // keyed by address
+	ownAddrs    int                 // how many addresses in Join lead back to this node
 }
 
 // A contact is a link to a queried node, with its latest reply and error.
@@ -130,10 +133,15 @@ func (q *nameQuery) askHost(ctx context.Context, addr string) error {
 	if errors.Is(failure, errRefused) {
 		return failure
 	}
-	if isOwnAddress, err := q.isOwnAddress(ctx, addrs); isOwnAddress || err != nil {
+	isOwnAddress, err := q.isOwnAddress(ctx, addrs)
+	if err != nil {
 		return err
 	}
-	return &UnreachableError{failure}
+	if !isOwnAddress {
+		return &UnreachableError{failure}
+	}
+	q.ownAddrs++
+	return nil
 }
 
 // askAll concurrently queries the addresses that haven't been contacted yet, and reports whether there were any.
@@ -229,5 +237,9 @@ func (q *nameQuery) choose() string {
 		isLocal := hasExitedHere || q.IsLocal(addr) || isOnlyStored
 		u.add(h.Node, isLocal, hasExitedHere || isGone || exited[h])
 	}
-	return u.choose()
+	name := u.choose()
+	if q.mayEvictVoter(name, u) && !slices.Contains(u.running, scriptName) {
+		return scriptName
+	}
+	return name
 }

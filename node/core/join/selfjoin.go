@@ -12,6 +12,7 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 )
 
 // RequirePeer makes Start fail if every address in Join leads back to this node, unless it gets a vehicle from its disk
@@ -21,6 +22,20 @@ func RequirePeer(j *Joiner) { j.requiresPeer = true }
 func (j *Joiner) errOnlySelf() error {
 	return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
 		"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
+}
+
+// scriptName replaces a default name that a script mustn't use; see mayEvictVoter.
+const scriptName = "script"
+
+// mayEvictVoter reports whether a script that has taken the port of its --join node would also take a stopped Raft
+// member's name without having its log. The leader would conclude that the member has lost its disk, and drop its vote.
+func (q *nameQuery) mayEvictVoter(name string, u nameUse) bool {
+	findsOnlyItself := len(q.Join) > 0 && q.ownAddrs == len(q.Join)
+	if !q.RequiresPeer || !findsOnlyItself || q.Kind == replica.DefaultLedger {
+		return false
+	}
+	wasMember := slices.Contains(u.local, name) || slices.Contains(u.remote, name)
+	return wasMember && !slices.Contains(q.Stored, name)
 }
 
 // mayGetVehicle reports whether this node or one of its neighbours has a vehicle. It asks without joining, because an
