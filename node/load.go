@@ -91,7 +91,11 @@ func (n *Node) loadSettings(ctx context.Context, spaces, gates int) error {
 	if len(settings) == 0 {
 		return nil
 	}
-	_, err := n.Ledger.Record(ctx, lot.Request{Settings: settings})
+	r := lot.Request{Settings: settings}
+	if n.Life.State().Phase() == lifecycle.Leaving { // the hand-over may miss them, so they need acknowledgements too
+		r.Acks = n.RequiredAcks(ctx)
+	}
+	_, err := n.Ledger.Record(ctx, r)
 	n.Controller.Reconcile()
 	return err
 }

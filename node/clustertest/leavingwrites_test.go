@@ -78,6 +78,14 @@ var (
 		write:  func(ctx context.Context, n *testNode, i int) error { return n.SetSpaces(ctx, leaveSpaces+1+i) },
 		isDone: func(n *testNode, i int) bool { return n.Spaces().Total >= leaveSpaces+1+i },
 	}
+	resizingLoadWrite = writeKind{
+		name: "load with other settings",
+		write: func(ctx context.Context, n *testNode, i int) error {
+			_, err := n.Load(ctx, []lot.Vehicle{savedVehicle(numberedPlate("LOAD", i))}, leaveSpaces+1+i, n.Gates())
+			return err
+		},
+		isDone: func(n *testNode, i int) bool { return loadWrite.isDone(n, i) && settingWrite.isDone(n, i) },
+	}
 	gateWrite = writeKind{
 		name:   "gate request",
 		write:  func(ctx context.Context, n *testNode, i int) error { return n.Enter(ctx, 1, numberedPlate("GATE", i)) },
@@ -184,6 +192,7 @@ func TestLeavingNodeAcceptsOnlySafeWrites(t *testing.T) {
 	}{
 		"unacknowledged":      {node.Ledger, "gary", 0, directWrites, lot.Unreachable},
 		"acknowledged":        {node.Ledger, "gary", 1, allWrites, confirmed},
+		"acknowledged twice":  {node.Ledger, "gary", 1, []writeKind{resizingLoadWrite}, confirmed},
 		"committed":           {node.RaftLedger, "gary", 0, allWrites, confirmed},
 		"another node's gate": {node.Ledger, "gary", 0, []writeKind{gateWrite}, confirmed},
 		"its own gate":        {node.Ledger, "larry", 0, []writeKind{gateWrite}, confirmed},

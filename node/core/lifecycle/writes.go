@@ -24,7 +24,7 @@ func BeforeWrite(l *Lifecycle, isLocal bool) error {
 func AfterWrite(l *Lifecycle, isLocal bool) error {
 	if isLocal && l.progress() >= Leaving {
 		return lot.Refuse(lot.Unknown,
-			`unknown: %s is leaving, and may not have passed the change on; "read" at another node shows whether it did`, l.node)
+			`unknown: %s is leaving, and may not have passed the change on; "read" at a running node shows whether it was done`, l.node)
 	}
 	return nil
 }
