@@ -53,6 +53,8 @@ func planBackup(path string) *backup {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		b.reason = "appears to be damaged"
+	case len(vehicles) >= sampleSize:
+		b.reason = fmt.Sprintf("shares none of its first %d entries with the current lot", sampleSize)
 	case len(vehicles) > 0:
 		b.reason = "shares no entry with the current lot"
 	}

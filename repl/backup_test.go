@@ -64,6 +64,7 @@ func saveSmallLot(t *testing.T, dir, name string) (remarks string, err error) {
 
 func TestSaveKeepsUnrelatedLot(t *testing.T) {
 	const different, damaged = "shares no entry with the current lot", "appears to be damaged"
+	const unsampled = "shares none of its first 1000 entries with the current lot"
 	later := strings.Replace(sharedVehicle, "12:00", "13:00", 1)
 	conflict := strings.Replace(later, "}", `,"conflicts":[{"gate":2,"node":"gary","since":"2026-03-01T12:00:00Z"}]}`, 1)
 	edited := `{"Plate":" ABC 123 ","gate":2,"node":"moe","since":"2026-03-01 13:00:00.0004+01:00"}`
@@ -76,7 +77,7 @@ func TestSaveKeepsUnrelatedLot(t *testing.T) {
 		"edited":                {"\ufeff" + fileWith(edited), ""},
 		"large and edited":      {"\ufeff" + fmt.Sprintf(sortedKeys, edited+","+otherVehicles(sampleSize)), ""},
 		"last in the sample":    {fileWith(otherVehicles(sampleSize-1), sharedVehicle, otherVehicle), ""},
-		"beyond the sample":     {fileWith(otherVehicles(sampleSize), sharedVehicle), different},
+		"beyond the sample":     {fileWith(otherVehicles(sampleSize), sharedVehicle), unsampled},
 		"other plate":           {fileWith(otherVehicle), different},
 		"other time":            {fileWith(later), different},
 		"truncated":             {strings.TrimSuffix(fileWith(sharedVehicle), "]}\n"), damaged},
