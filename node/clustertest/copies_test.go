@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/consensus"
 	"parking/node/core/join"
 	"parking/node/lab/fault"
 )
@@ -80,29 +79,4 @@ func TestLaggingFollowerMustCatchUp(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Followers that never hear of a commit still hold the entry, so a majority of them is as good as a copy.
-func TestLaggingMajorityIsReported(t *testing.T) {
-	onLaptops(t, func(c *node.Config) { c.Ledger = node.RaftLedger }, func(t *testing.T, l *lab, larry, _, _ *testNode) {
-		leader := l.get(larry.Status().Group.Leader)
-		followers := leader.View.Others()
-		inject := func(from, to []string, e fault.Effect) {
-			if _, err := leader.Inject(t.Context(), "a fault", linksBetween(from, to, e)); err != nil {
-				t.Errorf("injecting %+v from %v to %v: got %v, want success", e, from, to, err)
-			}
-		}
-		inject(followers, followers, fault.Effect{Cut: true}) // rules out an election
-		inject(followers, []string{leader.Name()}, fault.Effect{Delay: 400 * time.Millisecond})
-		time.AfterFunc(200*time.Millisecond, func() { // while the acknowledgements are in flight
-			inject([]string{leader.Name()}, followers, fault.Effect{Delay: 5 * time.Second})
-		})
-		mustEnter(t, leader, "LATE")
-
-		lagging, hasSuccessor := join.FindCopies(leader.Joiner)
-
-		if !consensus.IsMajority(leader.Status().Group, lagging) {
-			t.Errorf("looking for copies: got %v (hasSuccessor = %t), want %v", lagging, hasSuccessor, followers)
-		}
-	})
 }

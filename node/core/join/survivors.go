@@ -52,8 +52,7 @@ func Survivors(j *Joiner) []lot.Host {
 // members that reply, since the view lists even a suspended laptop as alive for several seconds.
 //
 // It returns with hasSuccessor set as soon as it finds a live member that can take over. Otherwise cutOff lists the
-// members that have a lot but get no more changes from this node: those that reply although they are marked as failed, as
-// happens across an injected partition, and Raft followers that didn't catch up.
+// members that are marked as failed but reply that they have a lot, as happens across an injected partition.
 func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 	search, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -74,37 +73,35 @@ func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 		if m.Status != member.Alive {
 			return !reply.GetLacksLot()
 		}
-		ok, isLagging := j.canTakeOver(ctx, link, m.Name)
-		if ok {
+		if j.canTakeOver(ctx, link, m.Name) {
 			found.Store(true)
 			stop()
 		}
-		return isLagging
+		return false
 	})
 	return cutOff, found.Load()
 }
 
 // canTakeOver reports whether a live member would end up with the lot after this node leaves. Any CRDT replica can
 // merge it. A Raft node must catch up before ctx is done, because it receives nothing across a cut or without a quorum.
-// If it doesn't, isLagging reports whether it at least follows the same log.
-func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) (ok, isLagging bool) {
+//
+// Even a majority of lagging followers doesn't count. They may be unable to reach each other, and one that has an entry
+// only in its log would then quit without a warning.
+func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) bool {
 	if !j.hasSharedLog() {
-		return true, false
+		return true
 	}
 	ours := j.Replica.Version() // read once, or steady writes could keep us ahead
 	for {
 		theirs, err := replicate.VersionOf(ctx, link, name, j.Replica)
 		if err != nil {
-			return false, isLagging
+			return false
 		}
 		if theirs.Covers(ours) {
-			return true, false
-		}
-		for author := range ours.Replicas() {
-			isLagging = isLagging || theirs.Max(author) > 0
+			return true
 		}
 		if !wait.For(ctx, catchUpInterval) {
-			return false, isLagging
+			return false
 		}
 	}
 }
