@@ -15,12 +15,15 @@ import (
 const scriptPort = 7946
 
 // launchScript starts a node as a script would be started if it had taken the port of its --join node.
-func (l *lab) launchScript(name string) *testNode {
-	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner) }
+func (l *lab) launchScript(name string, hasDisk bool) *testNode {
+	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, hasDisk) }
 	defer func() { l.beforeRun = nil }()
 	return l.launchAt(scriptPort, name, func(c *node.Config) {
 		c.Join = addrs(scriptPort, 1)
 		c.MustJoin = true
+		if !hasDisk {
+			c.Data = nil
+		}
 	})
 }
 
@@ -28,7 +31,7 @@ func TestScriptAtItsJoinAddressUsesNeighbour(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		mustEnter(t, d.cluster("gary", "harry")[0], "ONE")
 
-		script := d.await(d.launchScript("larry"))
+		script := d.await(d.launchScript("larry", false))
 
 		wantVehicles(t, script, 1)
 	})
@@ -41,7 +44,7 @@ func TestScriptAtItsJoinAddressUsesDisk(t *testing.T) {
 		d.leave("gary")
 		d.leave("larry")
 
-		script := d.await(d.launchScript("larry"))
+		script := d.await(d.launchScript("larry", true))
 
 		if _, in := script.Vehicle("ONE"); !in {
 			t.Errorf("starting from a stored lot: got %d vehicles, want ONE", script.Spaces().Taken)
@@ -54,7 +57,7 @@ func TestScriptAtItsJoinAddressLeavesEmptyNeighbourAlone(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		gary := d.start("gary")
 
-		err := d.awaitRefusal(d.launchScript("larry"))
+		err := d.awaitRefusal(d.launchScript("larry", false))
 
 		if _, ok := errors.AsType[*join.UnreachableError](err); !ok {
 			t.Errorf("starting beside an empty neighbour: got %v, want an UnreachableError", err)
@@ -71,10 +74,23 @@ func TestScriptAtItsJoinAddressFailsWithoutPull(t *testing.T) {
 		mustEnter(t, l.cluster("gary", "harry")[0], "ONE")
 		l.crash("harry") // gary has the vehicle, but can't pass it on without a majority
 
-		err := l.awaitRefusal(l.launchScript("larry"))
+		err := l.awaitRefusal(l.launchScript("larry", false))
 
 		if _, ok := errors.AsType[*join.UnreachableError](err); !ok {
 			t.Errorf("starting beside a lot without a majority: got %v, want an UnreachableError", err)
+		}
+	})
+}
+
+func TestScriptAtItsJoinAddressTakesNoVoteToItsDisk(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.addDisks(node.RaftLedger, 0)
+		mustEnter(t, l.cluster("gary", "harry")[0], "ONE")
+
+		err := l.awaitRefusal(l.launchScript("larry", true))
+
+		if _, ok := errors.AsType[*join.UnreachableError](err); !ok {
+			t.Errorf("starting with an empty disk beside two voters: got %v, want an UnreachableError", err)
 		}
 	})
 }
@@ -84,13 +100,11 @@ func TestScriptAtItsJoinAddressAvoidsVotersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger   string
 		isScript bool
-		stored   []string
 		want     string
 	}{
-		"raft":               {node.RaftLedger, true, nil, "script"},
-		"raft with the data": {node.RaftLedger, true, []string{"larry"}, "larry"},
-		"raft at a prompt":   {node.RaftLedger, false, nil, "larry"},
-		"crdt":               {node.Ledger, true, nil, "larry"},
+		"raft":             {node.RaftLedger, true, "script"},
+		"raft at a prompt": {node.RaftLedger, false, "larry"},
+		"crdt":             {node.Ledger, true, "larry"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
@@ -100,8 +114,7 @@ func TestScriptAtItsJoinAddressAvoidsVotersName(t *testing.T) {
 				l.settled(10 * time.Second)
 				n := l.newcomer(scriptPort)
 				n.Kind = c.ledger
-				n.RequiresPeer = c.isScript
-				n.Stored = c.stored
+				n.IsDisklessScript = c.isScript
 				n.Join = addrs(scriptPort, 1)
 				n.Found = []string{gary.Addr()}
 				n.IsLocal = func(string) bool { return true }

@@ -125,7 +125,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, h.wrapDataError(err)
 	}
 	if requiresPeer(s) {
-		join.RequirePeer(h.Joiner)
+		join.RequirePeer(h.Joiner, h.data != nil)
 	}
 	if err = h.updateFallback(note); err != nil {
 		return nil, err

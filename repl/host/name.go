@@ -141,7 +141,7 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 		Stored:     preferredLots(s),
 		Taken:      slices.Clone(ns.excluded),
 	}
-	n.RequiresPeer = requiresPeer(s)
+	n.IsDisklessScript = requiresPeer(s) && s.Data == ""
 	if s.Seeds != nil {
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}

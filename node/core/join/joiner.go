@@ -118,6 +118,7 @@ type Joiner struct {
 	reconnect    chan struct{} // wakes reconnectFailed
 	strangers    peer.Strangers
 	requiresPeer bool // see RequirePeer
+	hasDisk      bool // known only if requiresPeer is set
 
 	joinState joinState
 	lotState  lotState

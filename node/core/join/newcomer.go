@@ -31,8 +31,8 @@ type Newcomer struct {
 	// Certify issues credentials for an arbitrary identity.
 	Certify func(h lot.Host) (peer.Credentials, error)
 	Kind    string // ledger type
-	// RequiresPeer is set if the node will be started with [RequirePeer].
-	RequiresPeer bool
+	// IsDisklessScript is set if the node will be started with [RequirePeer], and has no --data.
+	IsDisklessScript bool
 
 	RuntimeDir string
 	IsLocal    func(addr string) bool
@@ -237,9 +237,5 @@ func (q *nameQuery) choose() string {
 		isLocal := hasExitedHere || q.IsLocal(addr) || isOnlyStored
 		u.add(h.Node, isLocal, hasExitedHere || isGone || exited[h])
 	}
-	name := u.choose()
-	if q.mayEvictVoter(name, u) && !slices.Contains(u.running, scriptName) {
-		return scriptName
-	}
-	return name
+	return q.avoidVoter(u.choose(), u)
 }

@@ -17,25 +17,31 @@ import (
 
 // RequirePeer makes Start fail if every address in Join leads back to this node, unless it gets a vehicle from its disk
 // or from a neighbour. Call it before Start. It isn't one of the Options because those are public API.
-func RequirePeer(j *Joiner) { j.requiresPeer = true }
+func RequirePeer(j *Joiner, hasDisk bool) {
+	j.requiresPeer = true
+	j.hasDisk = hasDisk
+}
 
 func (j *Joiner) errOnlySelf() error {
 	return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
 		"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
 }
 
-// scriptName replaces a default name that a script mustn't use; see mayEvictVoter.
+// scriptName replaces a default name that a script mustn't use; see avoidVoter.
 const scriptName = "script"
 
-// mayEvictVoter reports whether a script that has taken the port of its --join node would also take a stopped Raft
-// member's name without having its log. The leader would conclude that the member has lost its disk, and drop its vote.
-func (q *nameQuery) mayEvictVoter(name string, u nameUse) bool {
+// avoidVoter returns name, unless that would make a script without a disk stand in for the stopped Raft member whose port
+// it has taken. The leader would conclude that the member has lost its disk, and drop its vote.
+func (q *nameQuery) avoidVoter(name string, u nameUse) string {
 	findsOnlyItself := len(q.Join) > 0 && q.ownAddrs == len(q.Join)
-	if !q.RequiresPeer || !findsOnlyItself || q.Kind == replica.DefaultLedger {
-		return false
+	if !q.IsDisklessScript || !findsOnlyItself || q.Kind == replica.DefaultLedger {
+		return name
 	}
 	wasMember := slices.Contains(u.local, name) || slices.Contains(u.remote, name)
-	return wasMember && !slices.Contains(q.Stored, name)
+	if wasMember && !slices.Contains(u.running, scriptName) {
+		return scriptName
+	}
+	return name
 }
 
 // mayGetVehicle reports whether this node or one of its neighbours has a vehicle. It asks without joining, because an
@@ -44,6 +50,9 @@ func (q *nameQuery) mayEvictVoter(name string, u nameUse) bool {
 func (j *Joiner) mayGetVehicle(ctx context.Context, neighbours []cluster.Neighbour) bool {
 	if j.Replica.Spaces().Taken > 0 {
 		return true
+	}
+	if j.hasSharedLog() && j.hasDisk { // it could be given the missing node's vote, and would keep it after exiting
+		return false
 	}
 	var ours crdt.Digest
 	j.Replica.View(func(d *crdt.Document) { ours = d.VehicleDigest() })
