@@ -6,6 +6,7 @@ import (
 
 	"parking/lot"
 	"parking/node/core/lifecycle"
+	"parking/node/core/replicate"
 	"parking/node/lab/saved"
 )
 
@@ -38,7 +39,7 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 		return r, lot.Refuse(lot.Full, "the lot would have %d vehicles in %d spaces, which --ledger raft never allows; nothing was loaded",
 			taken, spaces)
 	}
-	if err := lifecycle.BeforeWrite(n.Life, n.raftLedger == nil && n.RequiredAcks(ctx) == 0); err != nil {
+	if err := replicate.BeforeWrite(n.Replicator, n.raftLedger == nil && n.RequiredAcks(ctx) == 0); err != nil {
 		return r, err
 	}
 	if err := n.loadSettings(ctx, spaces, gates); err != nil {
@@ -75,7 +76,7 @@ func (n *Node) loadIntoReplica(ctx context.Context, vehicles []lot.Vehicle) erro
 			return err
 		}
 	}
-	return lifecycle.AfterWrite(n.Life, acks == 0)
+	return replicate.AfterWrite(n.Replicator, acks == 0)
 }
 
 // loadSettings records whichever of the two settings differ from the lot's.

@@ -7,8 +7,8 @@ import (
 
 	"parking/gates"
 	"parking/lot"
-	"parking/node/core/lifecycle"
 	"parking/node/core/replica"
+	"parking/node/core/replicate"
 	"parking/node/event"
 )
 
@@ -93,7 +93,7 @@ func (n *Node) sendThroughGate(ctx context.Context, m lot.Movement) error {
 // change from its own gate, because the hand-over may fail.
 func (n *Node) confirmPassage(ctx context.Context, receipt lot.Receipt, acks int) error {
 	isLocal := acks == 0 && receipt.Host == n.Self
-	doubt := lifecycle.AfterWrite(n.Life, isLocal)
+	doubt := replicate.AfterWrite(n.Replicator, isLocal)
 	if doubt == nil {
 		return n.Ledger.Confirm(ctx, receipt, acks)
 	}
@@ -151,7 +151,7 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 			n.Self.Node)
 	}
 	if r.Gate != 0 { // it may never reach the local ledger, which checks the other requests
-		return c, lifecycle.BeforeWrite(n.Life, false)
+		return c, replicate.BeforeWrite(n.Replicator, false)
 	}
 	return c, nil
 }

@@ -115,10 +115,11 @@ func (n *Node) initLedger() {
 		Interval:    n.cfg.Pull,
 		Rand:        NewRand(n.cfg.Rand),
 		DropsPushes: n.cfg.LosesPush,
+		Life:        n.Life,
 		Survivors:   func() []lot.Host { return join.Survivors(n.Joiner) },
 		Log:         n.cfg.Log,
 	}, n.Replica, n.Bus, n.Links)
-	n.Ledger = crdtLedger{n.Replica, n.Replicator, n.Life}
+	n.Ledger = crdtLedger{n.Replica, n.Replicator}
 	if n.cfg.NewLedger != nil {
 		n.Ledger = n.cfg.NewLedger(&n.Parts)
 	}

@@ -8,7 +8,6 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/gaterpc"
 	"parking/node/core/join"
-	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
@@ -56,7 +55,6 @@ const pushTimeout = 1500 * time.Millisecond
 type crdtLedger struct {
 	*replica.Store
 	*replicate.Replicator
-	life *lifecycle.Lifecycle
 }
 
 func (crdtLedger) Kind() string              { return replica.DefaultLedger }
@@ -70,14 +68,14 @@ func (l crdtLedger) Record(ctx context.Context, r lot.Request) (lot.Receipt, err
 		return l.Store.Record(ctx, r)
 	}
 	isLocal := r.Acks == 0
-	if err := lifecycle.BeforeWrite(l.life, isLocal); err != nil {
+	if err := replicate.BeforeWrite(l.Replicator, isLocal); err != nil {
 		return lot.Receipt{Spaces: l.Spaces()}, err
 	}
 	receipt, err := l.Store.Record(ctx, r)
 	if err != nil {
 		return receipt, err
 	}
-	return receipt, lifecycle.AfterWrite(l.life, isLocal)
+	return receipt, replicate.AfterWrite(l.Replicator, isLocal)
 }
 
 func (l crdtLedger) Found(settings []lot.Setting) {
