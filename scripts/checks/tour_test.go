@@ -1,32 +1,43 @@
 package checks
 
 import (
+	"flag"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 )
 
-// tourName matches a name in backticks, an optional link to a file and its lines, and an optional arrow.
-var tourName = regexp.MustCompile("\\[?`([\\w.]+)`(?:\\]\\(\\.\\./\\.\\./([\\w/]+\\.go)(?:#L(\\d+)(?:-L(\\d+))?)?\\))?(\\s+→)?")
+var update = flag.Bool("update", false, "correct the line numbers in the tour's links")
 
-// The tour in docs/development/architecture.md names functions that exist, calls that happen, and lines of mini that are
-// in the named function.
+const tourPage = "docs/development/architecture.md"
+
+// tourName matches a name in backticks, an optional link with a file, lines and title, and an optional arrow.
+var tourName = regexp.MustCompile("\\[?`([\\w.]+)`" + `(?:\]\(\.\./\.\./([\w/]+\.go)(#L\d+(?:-L\d+)?)?(?: "([^"]+)")?\))?(\s+→)?`)
+
+// The functions in the tour exist, its calls happen, and its links have the right line numbers. A link with line numbers
+// covers the whole function or, if it has a title, the statement that starts with the title.
 func TestTour(t *testing.T) {
-	t.Parallel()
-	_, tour, _ := strings.Cut(readRepoFile(t, "docs/development/architecture.md"), "### An entry reaches another prompt")
+	if !*update { // the other tests read the page
+		t.Parallel()
+	}
+	page := readRepoFile(t, tourPage)
+	_, tour, _ := strings.Cut(page, "### An entry reaches another prompt")
 	tour, _, _ = strings.Cut(tour, "\n## ")
+
 	files := token.NewFileSet()
 	named := make(map[string]bool)
 	var path string
 	var caller *ast.FuncDecl // the function before an arrow
+	var corrections []string // pairs of old and new text
 	for _, m := range tourName.FindAllStringSubmatch(tour, -1) {
-		name, link, first, last, isCaller := m[1], m[2], m[3], m[4], m[5] != ""
+		name, link, lines, title, isCaller := m[1], m[2], m[3], m[4], m[5] != ""
 		if link != "" {
 			path = link
 		} else if caller == nil && !isCaller && (named[name] || !strings.Contains(name, ".")) {
@@ -34,24 +45,39 @@ func TestTour(t *testing.T) {
 		}
 		f := findFunction(t, files, path, name)
 		if f == nil {
-			t.Errorf("the tour names %s, which %s does not have", name, path)
+			t.Errorf("%s mentions %s, which is not in %s; update the name or the link", tourPage, name, path)
 			caller = nil
 			continue
 		}
 		named[name] = true
 		if caller != nil && !calls(caller, f.Name.Name) {
-			t.Errorf("the tour says that %s calls %s", caller.Name, name)
-		}
-		for _, number := range []string{first, last} {
-			line, err := strconv.Atoi(number)
-			if err == nil && (line < files.Position(f.Pos()).Line || line > files.Position(f.End()).Line) {
-				t.Errorf("the tour links to line %d of %s, which is not in %s", line, path, name)
-			}
+			t.Errorf("%s says that %s calls %s, but it doesn't; update the chain of calls", tourPage, caller.Name, name)
 		}
 		if caller = nil; isCaller {
 			caller = f
 		}
+		if lines == "" {
+			continue
+		}
+
+		switch want := linkedLines(files, readRepoFile(t, path), f, title); {
+		case want == "":
+			t.Errorf("no statement of %s starts with %q; update that link's title in %s", name, title, tourPage)
+		case lines == want:
+		case *update:
+			corrections = append(corrections, m[0], strings.Replace(m[0], lines, want, 1))
+		default:
+			t.Errorf("%s links %s to %s%s, want %s; to correct it, run: go test ./scripts/checks -run TestTour -update",
+				tourPage, name, path, lines, want)
+		}
 	}
+	if len(corrections) > 0 {
+		page = strings.NewReplacer(corrections...).Replace(page)
+		if err := os.WriteFile(filepath.Join(repoRoot, tourPage), []byte(page), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
 	overview := regexp.MustCompile(`(?m)^//\t.*$`).FindAllString(readRepoFile(t, "node/core/doc.go"), -1)
 	names := regexp.MustCompile(`\w+\.\w+`).FindAllString(strings.Join(overview, " "), -1)
 	if len(names) == 0 {
@@ -62,6 +88,25 @@ func TestTour(t *testing.T) {
 			t.Errorf("the comment of package core names %s, which the tour does not", name)
 		}
 	}
+}
+
+// linkedLines returns the URL fragment, such as "#L7-L9", for the first statement of f that starts with title, or for all
+// of f if title is empty. It returns "" if there is no such statement. source is the content of f's file.
+func linkedLines(files *token.FileSet, source string, f *ast.FuncDecl, title string) string {
+	for n := range ast.Preorder(f) {
+		start, end := files.Position(n.Pos()), files.Position(n.End())
+		if _, isStatement := n.(ast.Stmt); title != "" && !isStatement {
+			continue
+		}
+		if !strings.HasPrefix(source[start.Offset:], title) {
+			continue
+		}
+		if start.Line == end.Line {
+			return fmt.Sprintf("#L%d", start.Line)
+		}
+		return fmt.Sprintf("#L%d-L%d", start.Line, end.Line)
+	}
+	return ""
 }
 
 // findFunction returns the function with a name such as "Decide" or "Store.Merge" in a file, or nil.
