@@ -11,13 +11,21 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// The list of commands fits a window of 80 by 24 together with the typed line above it and the next prompt below it.
+// help lists every command within the window's width, and the first screen has the commands to start with. The rest may
+// need the pager.
 func TestHelpFitsAWindow(t *testing.T) {
+	const screenRows = 22 // a window of 24 rows, less the typed line and the next prompt
 	for _, width := range []int{60, 80, 200} {
 		c := &call{Options: Options{Format: Table, Width: width, Color: true}}
 		rows := strings.Split(strings.TrimSuffix(text.StripEscape(c.helpText()), "\n"), "\n")
-		if width >= 80 && len(rows) > 22 {
-			t.Errorf("%d rows on %d columns:\n%s", len(rows), width, strings.Join(rows, "\n"))
+		firstScreen := strings.Join(rows[:min(len(rows), screenRows)], "\n")
+		for _, cmd := range commands {
+			if cmd.group == startHere && !strings.Contains(firstScreen, "\n "+cmd.Name+" ") {
+				t.Errorf("help on %d columns: want %s on the first screen, got:\n%s", width, cmd.Name, firstScreen)
+			}
+		}
+		if isOneColumn := rows[0] == string(startHere); width >= 80 && isOneColumn {
+			t.Errorf("help on %d columns has one column, want two; shorten the longest name or Help:\n%s", width, firstScreen)
 		}
 		if !strings.HasPrefix(rows[1], " ") {
 			t.Errorf("on %d columns the heading goes on without an indent: the pager repeats only half of it", width)
