@@ -123,7 +123,7 @@ func TestNodeMissesRotationStep(t *testing.T) {
 				l.settled(10 * time.Second)
 				for _, n := range nodes {
 					if e := n.received(node.NodeFailed); len(e) > 0 {
-						t.Errorf("%s: %+v", n.Name(), e)
+						t.Errorf("after gary missed the %q step, %s announced node failures %+v, want none", missed, n.Name(), e)
 					}
 				}
 			})
@@ -146,8 +146,13 @@ func TestRotationWithOlderNode(t *testing.T) {
 		}
 		nodes := l.cluster("larry", "gary", "harry")
 		_, err := nodes[0].RotateCookie(t.Context(), "next")
-		if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), "gary cannot rotate") || !strings.Contains(err.Error(), "upgrade") {
-			t.Errorf("%v", err)
+		if lot.CodeOf(err) != lot.Refused {
+			t.Errorf("rotating with an older node: got %v (code %s), want code %s", err, lot.CodeOf(err), lot.Refused)
+		}
+		for _, want := range []string{"gary cannot rotate", "upgrade"} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("rotating with an older node: got %v, want an error containing %q", err, want)
+			}
 		}
 		if !l.allAccept(simcluster.Keys().Fingerprint()) {
 			t.Error(l.acceptedCookies())

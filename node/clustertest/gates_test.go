@@ -95,7 +95,7 @@ func TestLotNeverOverfills(t *testing.T) {
 				case errors.Is(err, lot.Full):
 					full.Add(1)
 				default:
-					t.Errorf("%v", err)
+					t.Errorf("entering %s at gate 1 via %s: got %v, want success or lot.Full", plate(i), nodes[i%3].Name(), err)
 				}
 			})
 		}
@@ -452,8 +452,13 @@ func TestGateDoesNotWaitForCaller(t *testing.T) {
 		r, err := link.Pass(t.Context(), connect.NewRequest(&wire.PassRequest{
 			Gate: 1, Plate: "A", Version: &wire.Version{Rows: []*wire.Version_Row{{Replica: &wire.Replica{Node: "moe", Incarnation: 1}, Max: 9}}},
 		}))
-		if err != nil || r.Msg.GetVerdict().GetCode() != "" || !c[0].has("A") {
-			t.Errorf("%v, %v", r, err)
+		switch {
+		case err != nil:
+			t.Errorf("Pass from a caller whose writes can't be pulled: got %v, want no error", err)
+		case r.Msg.GetVerdict().GetCode() != "":
+			t.Errorf("Pass from a caller whose writes can't be pulled: got verdict %v, want the vehicle admitted", r.Msg.GetVerdict())
+		case !c[0].has("A"):
+			t.Error("the gate admitted A, but larry doesn't have it; want it in the lot")
 		}
 	})
 }

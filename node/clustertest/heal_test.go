@@ -52,8 +52,15 @@ func TestEntryIntoFullLotStays(t *testing.T) {
 		}
 		for i, p := range []lot.Plate{"ONE", "TWO"} {
 			after, err := larry.TrackEntry(t.Context(), p, 1)
-			if err != nil || after.Taken != i+1 || after.Over() != i {
-				t.Errorf("%s: %+v, %v", p, after, err)
+			if err != nil {
+				t.Errorf("tracking the entry of %s into a lot with one space: got %v, want no error", p, err)
+				continue
+			}
+			if after.Taken != i+1 {
+				t.Errorf("after the entry of %s, Taken = %d, want %d", p, after.Taken, i+1)
+			}
+			if after.Over() != i {
+				t.Errorf("after the entry of %s into a lot with one space, Over() = %d, want %d", p, after.Over(), i)
 			}
 		}
 		l.settled(time.Second)

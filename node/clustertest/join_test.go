@@ -24,8 +24,9 @@ func TestNameTakenByUnlistedNode(t *testing.T) {
 		l.settled(3 * time.Second)
 		epochs := l.gateEpochs()
 		gary.clearEvents()
-		if err := l.awaitRefusal(l.launch("larry")); !strings.Contains(err.Error(), "a node called larry already") {
-			t.Errorf("%v", err)
+		const want = "a node called larry already"
+		if err := l.awaitRefusal(l.launch("larry")); !strings.Contains(err.Error(), want) {
+			t.Errorf("starting a second larry: got %v, want an error containing %q", err, want)
 		}
 		time.Sleep(10 * time.Second)
 		l.wantUndisturbed(epochs, gary)
@@ -132,12 +133,12 @@ func TestRefusedBySecondSeed(t *testing.T) {
 		epochs := l.gateEpochs()
 		c[1].clearEvents()
 		err := l.awaitRefusal(l.launch("bob", joining(c[0].Addr(), other.Addr())))
-		if !strings.Contains(err.Error(), "another cookie") {
-			t.Errorf("%v", err)
+		if want := "another cookie"; !strings.Contains(err.Error(), want) {
+			t.Errorf("starting bob with a second seed that has a different cookie: got %v, want an error containing %q", err, want)
 		}
 		err = l.awaitRefusal(l.launch("bob", joining(c[0].Addr(), "10.0.0.1:9999"), func(c *node.Config) { c.MustJoin = true }))
-		if !strings.Contains(err.Error(), "cannot reach") {
-			t.Errorf("%v", err)
+		if want := "cannot reach"; !strings.Contains(err.Error(), want) {
+			t.Errorf("starting bob with MustJoin and an unreachable second seed: got %v, want an error containing %q", err, want)
 		}
 		l.wantUndisturbed(epochs, c[1])
 	})

@@ -26,9 +26,14 @@ func TestLargeLotSurvivesRollingRestart(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		names := []string{"larry", "gary", "harry"}
 		nodes, all := l.cluster(names...), largeLot()
-		if r, err := nodes[0].Load(t.Context(), all, len(all)+len(names), 4); err != nil || r.Loaded != len(all) {
-			t.Fatalf("%+v, %v", r, err)
+		r, err := nodes[0].Load(t.Context(), all, len(all)+len(names), 4)
+		if err != nil {
+			t.Fatalf("loading %d vehicles: got %v after %d were loaded, want no error", len(all), err, r.Loaded)
 		}
+		if r.Loaded != len(all) {
+			t.Fatalf("Load returned %+v, want all %d vehicles loaded", r, len(all))
+		}
+
 		var users sync.WaitGroup
 		for i, n := range nodes {
 			users.Go(func() {
@@ -66,8 +71,13 @@ func TestLoadSurvivesDeathOfLeader(t *testing.T) {
 			}
 			l.crash(leader)
 		})
-		if r, err := loader.Load(t.Context(), all, len(all), 4); err != nil || r.Loaded != len(all) || r.Spaces.Taken != len(all) {
-			t.Errorf("%+v, %v", r, err)
+		switch r, err := loader.Load(t.Context(), all, len(all), 4); {
+		case err != nil:
+			t.Errorf("Load while the leader crashes: got %v with result %+v, want no error", err, r)
+		case r.Loaded != len(all):
+			t.Errorf("Load while the leader crashes returned %+v, want all %d vehicles loaded", r, len(all))
+		case r.Spaces.Taken != len(all):
+			t.Errorf("Load while the leader crashes left %d spaces taken, want %d", r.Spaces.Taken, len(all))
 		}
 		death.Wait()
 	})

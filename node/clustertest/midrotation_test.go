@@ -111,8 +111,8 @@ func TestRotationNeverEnds(t *testing.T) {
 		case err := <-late.done:
 			late.done <- err
 			l.markDead(late)
-			if err == nil || !strings.Contains(err.Error(), "is being rotated by zed; start this node again in a moment") {
-				t.Errorf("%v", err)
+			if want := "is being rotated by zed; start this node again in a moment"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("starting a node during a rotation that never finishes: got %v, want an error containing %q", err, want)
 			}
 		case <-time.After(3 * time.Minute):
 			t.Error("late waits for ever")
@@ -150,8 +150,8 @@ func TestJoinDuringRotation(t *testing.T) {
 		case err := <-late.done:
 			late.done <- err
 			l.markDead(late)
-			if err == nil || !strings.Contains(err.Error(), "is being rotated by larry") {
-				t.Errorf("%v", err)
+			if want := "is being rotated by larry"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("the node that started during the rotation exited: got %v, want an error containing %q", err, want)
 			}
 		case <-time.After(time.Minute):
 			t.Error("late is neither ready nor ended")

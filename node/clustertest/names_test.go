@@ -72,7 +72,7 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	t.Cleanup(func() {
 		stop()
 		if err := <-h.done; err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("stopping %s at the end of the test: Run returned %v, want nil", name, err)
 		}
 		<-ended
 	})

@@ -115,8 +115,15 @@ func TestPodRestartsElsewhere(t *testing.T) {
 		// After memberlist has accepted the new process, it may still receive the news that the
 		// former one is dead. It then lists the node as failed for a moment.
 		got := gary.received(node.NodeFailed, node.NodeJoined, node.NodeLeft)
-		if len(got) > 0 && (len(got) != 2 || got[0].Kind != node.NodeFailed || got[1].Kind != node.NodeJoined || got[1].At.Sub(got[0].At) > time.Second) {
-			t.Errorf("gary announced %+v when Serf had ruled", got)
+		if len(got) > 0 {
+			switch {
+			case len(got) != 2:
+				t.Errorf("after Serf admitted the new larry, gary announced %+v, want either no events or two", got)
+			case got[0].Kind != node.NodeFailed || got[1].Kind != node.NodeJoined:
+				t.Errorf("after Serf admitted the new larry, gary announced %+v, want either nothing or a failure and then a join", got)
+			case got[1].At.Sub(got[0].At) > time.Second:
+				t.Errorf("after Serf admitted the new larry, gary announced a failure and a join %v apart, want at most 1s: %+v", got[1].At.Sub(got[0].At), got)
+			}
 		}
 		if now := l.gateEpochs(); now != epochs && len(got) == 0 {
 			t.Errorf("gates moved when Serf had ruled: epochs %s, then %s", epochs, now)

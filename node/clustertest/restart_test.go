@@ -61,8 +61,15 @@ func TestEventsOfFastRestart(t *testing.T) {
 		l.settled(5 * time.Second)
 		time.Sleep(15 * time.Second)
 		got := nodes[1].received(node.NodeFailed, node.NodeJoined, node.NodeLeft)
-		if len(got) != 2 || got[0].Kind != node.NodeFailed || got[1].Kind != node.NodeJoined || got[0].Count != 2 || got[1].Count != 3 {
-			t.Errorf("gary announced the restart with %+v, want a failure, then a join", got)
+		switch {
+		case len(got) != 2:
+			t.Errorf("after larry's restart, gary announced %+v, want two events: a failure, then a join", got)
+		case got[0].Kind != node.NodeFailed || got[1].Kind != node.NodeJoined:
+			t.Errorf("after larry's restart, gary announced %+v, want a failure, then a join", got)
+		case got[0].Count != 2:
+			t.Errorf("gary announced larry's failure with %d live nodes, want 2", got[0].Count)
+		case got[1].Count != 3:
+			t.Errorf("gary announced larry's return with %d live nodes, want 3", got[1].Count)
 		}
 	})
 }

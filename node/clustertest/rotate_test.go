@@ -120,8 +120,11 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 						t.Errorf("after a rotation from %s to %s: %s", r.From, r.To, l.acceptedCookies())
 					}
 					for _, at := range r.Nodes {
-						if !at.Turned || !at.Kept {
-							t.Errorf("%+v", at)
+						if !at.Turned {
+							t.Errorf("rotating under load: %s didn't switch to the new cookie: got %+v, want Turned", at.Node, at)
+						}
+						if !at.Kept {
+							t.Errorf("rotating under load: %s didn't save the new cookie: got %+v, want Kept", at.Node, at)
 						}
 					}
 					if len(r.Nodes) != len(names) {
@@ -144,7 +147,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 							t.Errorf("%s had to cut connections", n.Name())
 						}
 						if e := n.received(node.NodeFailed, node.NodeLeft, node.GatesClosed); len(e) > 0 {
-							t.Errorf("%s: %+v", n.Name(), e)
+							t.Errorf("rotating under load: %s announced %+v, want no failures, departures or closed gates", n.Name(), e)
 						}
 					}
 					text, _ := file.Load()
@@ -209,8 +212,8 @@ func TestRandomCookieNeedsFile(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
 		_, err := nodes[0].RotateCookie(t.Context(), "")
-		if err == nil || !strings.Contains(err.Error(), "cookie rotate FILE") {
-			t.Errorf("%v", err)
+		if want := "cookie rotate FILE"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("rotating to a random cookie without a cookie file: got %v, want an error containing %q", err, want)
 		}
 		if _, err := nodes[0].RotateCookie(t.Context(), strings.Repeat("x", cookie.MaxLen+1)); lot.CodeOf(err) != lot.Usage {
 			t.Errorf("a long cookie: %v", err)
@@ -219,8 +222,15 @@ func TestRandomCookieNeedsFile(t *testing.T) {
 			t.Error(l.acceptedCookies())
 		}
 		r, err := nodes[0].RotateCookie(t.Context(), "given")
-		if err != nil || !r.Nodes[0].Turned || r.Nodes[0].Kept || r.Nodes[0].Why == "" {
-			t.Errorf("%+v, %v", r, err)
+		switch {
+		case err != nil:
+			t.Errorf("rotating to a given cookie without a cookie file: got %v, want no error", err)
+		case !r.Nodes[0].Turned:
+			t.Errorf("rotating to a given cookie without a cookie file: got %+v, want Turned", r.Nodes[0])
+		case r.Nodes[0].Kept:
+			t.Errorf("rotating to a given cookie without a cookie file: got %+v, want Kept to be false", r.Nodes[0])
+		case r.Nodes[0].Why == "":
+			t.Errorf("rotating to a given cookie without a cookie file: got %+v, want Why to explain why it wasn't saved", r.Nodes[0])
 		}
 		if _, err := nodes[0].RotateCookie(t.Context(), "given"); lot.CodeOf(err) != lot.Refused {
 			t.Errorf("a rotation to the same cookie: %v", err)
@@ -246,13 +256,18 @@ func TestRandomCookieNotSaved(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, at := range r.Nodes {
-			if at.Kept || !strings.Contains(at.Why, "cookie rotate FILE") {
-				t.Errorf("%+v", at)
+			if at.Kept {
+				t.Errorf("rotating to a random cookie on a full disk: got %+v, want Kept to be false", at)
+			}
+			if want := "cookie rotate FILE"; !strings.Contains(at.Why, want) {
+				t.Errorf("rotating to a random cookie on a full disk: %s's Why = %q, want it to contain %q", at.Node, at.Why, want)
 			}
 		}
 		r, err = nodes[0].RotateCookie(t.Context(), "given")
-		if err != nil || r.Nodes[0].Why != "no space left on device" {
-			t.Errorf("%+v, %v", r, err)
+		if err != nil {
+			t.Errorf("rotating to a given cookie on a full disk: got %v, want no error", err)
+		} else if got, want := r.Nodes[0].Why, "no space left on device"; got != want {
+			t.Errorf("rotating to a given cookie on a full disk: %s's Why = %q, want %q", r.Nodes[0].Node, got, want)
 		}
 	})
 }
@@ -263,8 +278,10 @@ func TestRotationWithUnreachableNode(t *testing.T) {
 		nodes := l.cluster("larry", "gary", "harry")
 		l.cut([]string{"harry"}, []string{"larry"})
 		_, err := nodes[0].RotateCookie(t.Context(), "next")
-		if lot.CodeOf(err) != lot.Unreachable || !strings.Contains(err.Error(), "harry") {
-			t.Errorf("%v", err)
+		if lot.CodeOf(err) != lot.Unreachable {
+			t.Errorf("rotating while harry is cut off: got %v, want an error with code %s", err, lot.Unreachable)
+		} else if !strings.Contains(err.Error(), "harry") {
+			t.Errorf("rotating while harry is cut off: got %v, want an error that mentions harry", err)
 		}
 		l.heal([]string{"harry"}, []string{"larry"})
 		time.Sleep(3 * time.Second) // the delayed order reaches harry, and the nodes roll it back
@@ -301,8 +318,11 @@ func TestConcurrentRotations(t *testing.T) {
 			t.Errorf("%d rotations succeeded: %s", len(won), l.acceptedCookies())
 		}
 		for _, err := range lost {
-			if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), "is under way; try again") {
-				t.Errorf("%v", err)
+			if lot.CodeOf(err) != lot.Refused {
+				t.Errorf("a rotation that lost the race returned %v (code %s), want code %s", err, lot.CodeOf(err), lot.Refused)
+			}
+			if want := "is under way; try again"; !strings.Contains(err.Error(), want) {
+				t.Errorf("a rotation that lost the race returned %v, want an error containing %q", err, want)
 			}
 		}
 		l.settled(5 * time.Second)

@@ -46,8 +46,11 @@ func TestRotateToNonUTF8Cookie(t *testing.T) {
 			t.Errorf("rotated to %s, want %s: %s", r.To, want, l.acceptedCookies())
 		}
 		for _, at := range r.Nodes {
-			if !at.Turned || at.Node != "larry" && !utf8.ValidString(at.Source+at.Why) {
-				t.Errorf("%+v", at)
+			if !at.Turned {
+				t.Errorf("rotating to a non-UTF-8 cookie: %s didn't switch: got %+v, want Turned", at.Node, at)
+			}
+			if at.Node != "larry" && !utf8.ValidString(at.Source+at.Why) {
+				t.Errorf("rotating to a non-UTF-8 cookie: %s replied with Source %q and Why %q, want valid UTF-8", at.Node, at.Source, at.Why)
 			}
 		}
 		l.settled(5 * time.Second)
@@ -83,8 +86,8 @@ func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
 			if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "nothing was changed") {
 				t.Errorf("%q: %v, want %s", text, err, want)
 			}
-			if !l.allAccept(simcluster.Keys().Fingerprint()) {
-				t.Errorf("%q: %s", text, l.acceptedCookies())
+			if old := simcluster.Keys().Fingerprint(); !l.allAccept(old) {
+				t.Errorf("after gary rejected the cookie %q: %swant every node to accept only the old cookie %s", text, l.acceptedCookies(), old)
 			}
 		}
 		if r, err := nodes[0].RotateCookie(t.Context(), "schön"); err != nil || !l.allAccept(r.To) {

@@ -54,7 +54,7 @@ func TestSearchInALargeLot(t *testing.T) {
 		for i := 0; i < vehicles; i += vehicles / 50 {
 			p := lot.Plate(fmt.Sprintf("CAR %05d", i))
 			if got := larry.Search(string(p), 100); len(got) != 1 || got[0].Plate != p {
-				t.Errorf("%s: %v", p, got)
+				t.Errorf("Search(%q) = %v, want only the vehicle with that plate", p, got)
 			}
 		}
 	})

@@ -104,9 +104,16 @@ func TestNodeMissesWholeRotation(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := nodes[0].RotateCookie(t.Context(), "next")
-		if err != nil || len(r.Nodes) != 3 || !r.Nodes[1].Away {
-			t.Fatalf("%+v, %v", r, err)
+		if err != nil {
+			t.Fatalf("rotating while harry is listed as failed: got %v, want no error", err)
 		}
+		if len(r.Nodes) != 3 {
+			t.Fatalf("rotating while harry is listed as failed: got results %+v, want one for each of the 3 nodes", r.Nodes)
+		}
+		if !r.Nodes[1].Away {
+			t.Fatalf("rotating while harry is listed as failed: got results %+v, want harry second and marked Away", r.Nodes)
+		}
+
 		time.Sleep(5 * time.Minute)
 		l.heal([]string{"harry"}, others)
 		reported := func() bool {

@@ -32,8 +32,21 @@ func TestSpread(t *testing.T) {
 					}
 				}
 				// Each node sends an event four times. So with gossip, larry itself reaches at most four of the six others.
-				if push == node.Gossip && (longest < 2 || messages != 4*7) || push == node.Fanout && (longest != 1 || messages != 6) {
-					t.Errorf("%d hops, %d messages: %+v", longest, messages, all)
+				switch push {
+				case node.Gossip:
+					if longest < 2 {
+						t.Errorf("hops on the longest gossip route = %d, want at least 2; routes: %+v", longest, all)
+					}
+					if want := 4 * 7; messages != want {
+						t.Errorf("gossip delivered %d copies of the change, want %d; routes: %+v", messages, want, all)
+					}
+				case node.Fanout:
+					if longest != 1 {
+						t.Errorf("hops on the longest fanout route = %d, want 1; routes: %+v", longest, all)
+					}
+					if messages != 6 {
+						t.Errorf("fanout delivered %d copies of the change, want 6; routes: %+v", messages, all)
+					}
 				}
 			})
 		})
@@ -50,8 +63,11 @@ func spreadByPush(t *testing.T, origin, asker *testNode) []node.Arrival {
 		origin.track(t, false, plate(i))
 		time.Sleep(5 * time.Second)
 		latest, all, err := asker.Spread(t.Context(), plate(i))
-		if err != nil || latest.Dot.Replica.Node() != origin.Name() {
-			t.Fatalf("%+v, %+v, %v", latest, all, err)
+		if err != nil {
+			t.Fatalf("Spread(%q) on %s: got %v, want no error", plate(i), asker.Name(), err)
+		}
+		if got := latest.Dot.Replica.Node(); got != origin.Name() {
+			t.Fatalf("Spread(%q) traced a change by %q, want one by %q; change: %+v; routes: %+v", plate(i), got, origin.Name(), latest, all)
 		}
 		if !slices.ContainsFunc(all, func(a node.Arrival) bool { return a.Way == node.PullWay }) {
 			return all

@@ -30,8 +30,13 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if k, err := nodes[1].Cookie(t.Context()); err != nil || k.Staged != keys.Fingerprint() || k.Former != "" {
-			t.Errorf("%+v, %v", k, err)
+		switch k, err := nodes[1].Cookie(t.Context()); {
+		case err != nil:
+			t.Errorf("asking gary for its cookies after staging one: got %v, want no error", err)
+		case k.Staged != keys.Fingerprint():
+			t.Errorf("after staging a cookie, gary's Staged = %q, want %q", k.Staged, keys.Fingerprint())
+		case k.Former != "":
+			t.Errorf("after staging a cookie, gary's Former = %q, want none", k.Former)
 		}
 		time.Sleep(11 * time.Minute)
 		if !l.allAccept(simcluster.Keys().Fingerprint()) {
@@ -40,8 +45,8 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 		err = l.awaitRefusal(l.launch("dora", func(c *node.Config) {
 			c.Directory, c.Join, c.Keys = nil, []string{nodes[1].Addr()}, keys
 		}))
-		if !strings.Contains(err.Error(), "another cookie") {
-			t.Errorf("%v", err)
+		if want := "another cookie"; !strings.Contains(err.Error(), want) {
+			t.Errorf("joining with a staged cookie that has expired: got %v, want an error containing %q", err, want)
 		}
 		time.Sleep(time.Minute)
 		if !l.allAccept(simcluster.Keys().Fingerprint()) {

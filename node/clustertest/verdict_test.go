@@ -103,8 +103,10 @@ func TestVerdictWithoutFaults(t *testing.T) {
 		}
 		for _, c := range r.Checks {
 			for _, f := range c.Findings {
-				if c.Name != "gates" || strings.Contains(f.Text, "ran on two nodes") {
-					t.Errorf("%s: %s", c.Name, f.Text)
+				if c.Name != "gates" {
+					t.Errorf("in a run without faults, the %q check found %q, want no findings", c.Name, f.Text)
+				} else if strings.Contains(f.Text, "ran on two nodes") {
+					t.Errorf("in a run without faults, the %q check found %q, want no gate to run on two nodes at once", c.Name, f.Text)
 				}
 			}
 		}

@@ -111,13 +111,35 @@ func TestWhyAfterFullState(t *testing.T) {
 		gary := l.start("gary")
 		l.settled(5 * time.Second)
 		a, err := gary.Why(t.Context(), "ABC")
-		if err != nil || a.Whole || !a.In || len(a.Stories) != 1 || a.Stories[0].Way != node.StateWay || a.Stories[0].Fate != node.Live {
-			t.Errorf("%+v, %v", a, err)
+		switch {
+		case err != nil:
+			t.Errorf("Why(ABC) after a full state transfer: got %v, want no error", err)
+		case a.Whole:
+			t.Error("Why(ABC) after a full state transfer: Whole = true, want false because older changes may be missing")
+		case !a.In:
+			t.Errorf("Why(ABC) after a full state transfer: In = false, want true; stories: %+v", a.Stories)
+		case len(a.Stories) != 1:
+			t.Errorf("Why(ABC) after a full state transfer: got stories %+v, want only the entry", a.Stories)
+		case a.Stories[0].Way != node.StateWay:
+			t.Errorf("Why(ABC) after a full state transfer: the entry's Way = %q, want %q", a.Stories[0].Way, node.StateWay)
+		case a.Stories[0].Fate != node.Live:
+			t.Errorf("Why(ABC) after a full state transfer: the entry's Fate = %v, want %v", a.Stories[0].Fate, node.Live)
 		}
+
 		gary.track(t, true, "ABC")
-		if a, err = gary.Why(t.Context(), "ABC"); err != nil || a.In || len(a.Stories) != 2 || a.Stories[0].Told || a.Stories[0].Way != node.StateWay {
-			t.Errorf("when it has left: %+v, %v", a, err)
+		switch a, err = gary.Why(t.Context(), "ABC"); {
+		case err != nil:
+			t.Errorf("Why(ABC) after the exit: got %v, want no error", err)
+		case a.In:
+			t.Errorf("Why(ABC) after the exit: In = true, want false; stories: %+v", a.Stories)
+		case len(a.Stories) != 2:
+			t.Errorf("Why(ABC) after the exit: got stories %+v, want the entry and the exit", a.Stories)
+		case a.Stories[0].Told:
+			t.Errorf("Why(ABC) after the exit: the entry is %+v, want Told to be false because only its dot remains", a.Stories[0])
+		case a.Stories[0].Way != node.StateWay:
+			t.Errorf("Why(ABC) after the exit: the entry's Way = %q, want %q", a.Stories[0].Way, node.StateWay)
 		}
+
 		if a, err := larry.Why(t.Context(), "BUSY"); err != nil || !a.Whole || len(a.Stories) != 1400 {
 			t.Errorf("larry knows of %d, whole %v: %v", len(a.Stories), a.Whole, err)
 		}
@@ -125,8 +147,10 @@ func TestWhyAfterFullState(t *testing.T) {
 			larry: `this node has no record of NONE; "read" lists the vehicles`,
 			gary:  `nothing is known of NONE here, and older changes are no longer known; "read" lists the vehicles`,
 		} {
-			if _, err := n.Why(t.Context(), "NONE"); !errors.Is(err, lot.Absent) || err.Error() != want {
-				t.Errorf("%s: %v", n.Name(), err)
+			if _, err := n.Why(t.Context(), "NONE"); !errors.Is(err, lot.Absent) {
+				t.Errorf("Why(NONE) on %s: got %v, want lot.Absent", n.Name(), err)
+			} else if err.Error() != want {
+				t.Errorf("Why(NONE) on %s: got error %q, want %q", n.Name(), err, want)
 			}
 		}
 	})
