@@ -25,7 +25,7 @@ func TestReplaceAMountedFile(t *testing.T) {
 	}
 	testkit.NeedsCommand(t, "the right to mount a file", withMount("true"))
 	if out, err := withMount(os.Args[0]).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("replacing a bind-mounted cookie file in a child process: got %v, want success; output:\n%s", err, out)
 	}
 	if got, err := Read(source); got != "new" || err != nil {
 		t.Errorf("the mounted file holds %q, %v", got, err)

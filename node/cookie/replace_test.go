@@ -31,7 +31,7 @@ func TestReplace(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := Read(link); got != "new" || err != nil {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf(`after Replace through a symlink, Read = %q, %v; want "new", nil`, got, err)
 	}
 	if is, err := os.Lstat(link); err != nil || is.Mode().Type() != os.ModeSymlink {
 		t.Errorf("the link is %v, %v", is.Mode(), err)
@@ -59,15 +59,17 @@ func TestReplaceRefuses(t *testing.T) {
 	} {
 		before, _ := os.ReadFile(tt.path)
 		err := Replace(tt.path, "old", tt.next)
-		if !errors.Is(err, tt.want) || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s: %v", name, err)
+		if !errors.Is(err, tt.want) {
+			t.Errorf("%s: Replace returned %v, want %v", name, err, tt.want)
+		} else if strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s: Replace returned %q, want a one-line error", name, err)
 		}
 		if after, _ := os.ReadFile(tt.path); string(after) != string(before) {
 			t.Errorf("%s: %q became %q", name, before, after)
 		}
 	}
 	if err := Replaceable(filepath.Join(t.TempDir(), "none")); !errors.Is(err, ErrFile) {
-		t.Errorf("%v", err)
+		t.Errorf("Replaceable on a missing file returned %v, want ErrFile", err)
 	}
 }
 
@@ -100,7 +102,7 @@ func TestReplaceAnotherUsersFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := Read(path); got != "new" || err != nil {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf(`after replacing another user's file with mode %v, Read = %q, %v; want "new", nil`, mode, got, err)
 		}
 		is, err := os.Stat(path)
 		if err != nil {
@@ -154,7 +156,7 @@ func TestReplaceAFileWithAnEmptyLine(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := Read(path); got != "new" || err != nil {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf(`after replacing a file that ends with an empty line, Read = %q, %v; want "new", nil`, got, err)
 	}
 }
 
@@ -166,7 +168,7 @@ func TestOverwrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(path); string(got) != next || err != nil {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf("after overwrite, ReadFile = %q, %v; want %q, nil", got, err, next)
 		}
 	}
 }
@@ -183,7 +185,7 @@ func TestReplaceTogether(t *testing.T) {
 		})
 		wg.Go(func() {
 			if got, err := Read(path); got != "old" && got != "new" || err != nil {
-				t.Errorf("%q, %v", got, err)
+				t.Errorf(`Read during concurrent calls to Replace = %q, %v; want "old" or "new" and no error`, got, err)
 			}
 		})
 	}

@@ -104,8 +104,11 @@ func TestRotateCookie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry", "moe")
 		r, err := nodes[1].RotateCookie(t.Context(), "new")
-		if err != nil || len(r.Nodes) != 3 {
-			t.Fatalf("%+v, %v", r, err)
+		if err != nil {
+			t.Fatalf("RotateCookie with all nodes reachable: got %v, want no error", err)
+		}
+		if len(r.Nodes) != 3 {
+			t.Fatalf("RotateCookie returned results %+v, want one for each of the 3 nodes", r.Nodes)
 		}
 		checkCookie(t, nodes, "new")
 		for i, n := range r.Nodes {
@@ -121,8 +124,10 @@ func TestSilentNodePreventsRotation(t *testing.T) {
 		nodes, _, deaf := startControllers(t, "gary", "larry", "moe")
 		*deaf["moe"] = true
 		_, err := nodes[0].RotateCookie(t.Context(), "new")
-		if lot.CodeOf(err) != lot.Unreachable || !strings.HasPrefix(err.Error(), "moe cannot be reached") {
-			t.Errorf("%v", err)
+		if lot.CodeOf(err) != lot.Unreachable {
+			t.Errorf("RotateCookie while moe is silent: got %v, want an error with code %s", err, lot.Unreachable)
+		} else if want := "moe cannot be reached"; !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("RotateCookie while moe is silent: got %v, want an error starting with %q", err, want)
 		}
 		checkCookie(t, nodes, "old")
 	})
@@ -143,8 +148,11 @@ func TestOneOfSeveralRotationsWins(t *testing.T) {
 		}
 		checkCookie(t, nodes, "of "+nodes[won].cfg.Self)
 		for i, err := range errs {
-			if i != won && (err == nil || !strings.Contains(err.Error(), "is under way")) {
-				t.Errorf("%s: %v", nodes[i].cfg.Self, err)
+			if i == won {
+				continue
+			}
+			if want := "is under way"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("RotateCookie on %s, racing with the winner %s: got %v, want an error containing %q", nodes[i].cfg.Self, nodes[won].cfg.Self, err, want)
 			}
 		}
 	})
@@ -154,12 +162,26 @@ func TestOneOfSeveralRotationsWins(t *testing.T) {
 func TestAcceptCookie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry")
-		if _, unsaved, err := nodes[0].AcceptCookie(t.Context(), "new"); err != nil || unsaved != nil || stores[0].text != "new" {
-			t.Errorf("%v, %v", unsaved, err)
+
+		switch _, unsaved, err := nodes[0].AcceptCookie(t.Context(), "new"); {
+		case err != nil:
+			t.Errorf("AcceptCookie returned %v, want no error", err)
+		case unsaved != nil:
+			t.Errorf("AcceptCookie returned the save error %v, want none", unsaved)
+		case stores[0].text != "new":
+			t.Errorf(`after AcceptCookie, the store holds %q, want "new"`, stores[0].text)
 		}
-		if k, err := nodes[0].Cookie(t.Context()); err != nil || k.Former == "" || k.Staged != "" || k.Rotating != "" {
-			t.Errorf("%+v, %v", k, err)
+		switch k, err := nodes[0].Cookie(t.Context()); {
+		case err != nil:
+			t.Errorf("after AcceptCookie, Cookie returned %v, want no error", err)
+		case k.Former == "":
+			t.Errorf("after AcceptCookie, Cookie = %+v, want the old cookie in Former", k)
+		case k.Staged != "":
+			t.Errorf("after AcceptCookie, Staged = %q, want no staged cookie", k.Staged)
+		case k.Rotating != "":
+			t.Errorf("after AcceptCookie, Rotating = %q, want no rotation in progress", k.Rotating)
 		}
+
 		if _, err := nodes[1].RotateCookie(t.Context(), "newer"); err != nil {
 			t.Error(err)
 		}

@@ -179,8 +179,17 @@ func TestSteps(t *testing.T) {
 				if n.String() != step.state || do.String() != step.effects {
 					t.Errorf("step %d leads to %v and %q, want %s and %q", i, n, do, step.state, step.effects)
 				}
-				if step.refusal == "" && err != nil || step.refusal != "" && (err == nil || !strings.Contains(err.Error(), step.refusal) || next != n.state) {
-					t.Errorf("step %d: %v, want %q", i, err, step.refusal)
+				if step.refusal == "" {
+					if err != nil {
+						t.Errorf("step %d returned %v, want no error", i, err)
+					}
+				} else {
+					if err == nil || !strings.Contains(err.Error(), step.refusal) {
+						t.Errorf("step %d returned %v, want an error containing %q", i, err, step.refusal)
+					}
+					if next != n.state {
+						t.Errorf("step %d changed the state to %+v, want a refusal to leave it at %+v", i, next, n.state)
+					}
 				}
 				n.state = next
 			}
