@@ -114,7 +114,7 @@ func TestHandshake(t *testing.T) {
 					continue
 				}
 				if side.result.err != nil {
-					t.Errorf("%s: %v", side.name, side.result.err)
+					t.Errorf("the %s's handshake returned %v, want no error", side.name, side.result.err)
 					continue
 				}
 				peer, err := Peer(side.result.state)

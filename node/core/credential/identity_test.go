@@ -50,7 +50,7 @@ func FuzzParseIdentity(f *testing.F) {
 		id, err := ParseIdentity(uri)
 		if err != nil {
 			if !errors.Is(err, ErrIdentity) {
-				t.Fatalf("%q: %v", uri, err)
+				t.Fatalf("ParseIdentity(%q) returned %v, want success or ErrIdentity", uri, err)
 			}
 			return
 		}

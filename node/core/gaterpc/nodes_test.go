@@ -212,8 +212,20 @@ func TestVehiclesPassGatesOfOtherNode(t *testing.T) {
 					p := gates.Passage{Plate: "ABC 1", Out: isOut}
 					what := fmt.Sprintf("round %d, gate %d, out: %v", round, g, isOut)
 					r, err := larry.client.Pass(t.Context(), "gary", g, p)
-					if err != nil || r.Host != (lot.Host{Node: "gary", Incarnation: 1}) || r.First != last+1 || r.Last <= last || len(r.Delta) == 0 {
-						t.Fatalf("%s: the receipt is %+v after change %d, %v", what, r, last, err)
+					if err != nil {
+						t.Fatalf("%s: Pass returned %v, want no error", what, err)
+					}
+					if want := (lot.Host{Node: "gary", Incarnation: 1}); r.Host != want {
+						t.Fatalf("%s: the receipt has Host = %+v, want %+v", what, r.Host, want)
+					}
+					if r.First != last+1 {
+						t.Fatalf("%s: the receipt has First = %d, want gary's next change, %d", what, r.First, last+1)
+					}
+					if r.Last <= last {
+						t.Fatalf("%s: the receipt has Last = %d, want at least %d", what, r.Last, last+1)
+					}
+					if len(r.Delta) == 0 {
+						t.Fatalf("%s: the receipt has an empty Delta, want changes %d to %d", what, r.First, r.Last)
 					}
 					if got := gary.sent; len(got) == 0 || got[len(got)-1] != int(r.Last-last) {
 						t.Errorf("%s: the answers had %v changes, want %d in the last one", what, got, r.Last-last)
@@ -266,8 +278,23 @@ func TestGateCatchesUpWithCaller(t *testing.T) {
 			begin := time.Now()
 			_, err := larry.client.Pass(t.Context(), "gary", 1, gates.Passage{Plate: plate, Out: true})
 			took := time.Since(begin)
-			if isBehind != errors.Is(err, lot.Absent) || !isBehind && err != nil || isBehind != (took >= catchUpTimeout) || took >= serveTimeout {
-				t.Errorf("if gary is behind: %v, the gate answers %v after %v", isBehind, err, took)
+			if isBehind {
+				if !errors.Is(err, lot.Absent) {
+					t.Errorf("exit of %s when gary can't catch up: got %v, want lot.Absent", plate, err)
+				}
+				if took < catchUpTimeout {
+					t.Errorf("exit of %s when gary can't catch up took %v, want at least catchUpTimeout (%v)", plate, took, catchUpTimeout)
+				}
+			} else {
+				if err != nil {
+					t.Errorf("exit of %s when gary can catch up: got %v, want no error", plate, err)
+				}
+				if took >= catchUpTimeout {
+					t.Errorf("exit of %s when gary can catch up took %v, want less than catchUpTimeout (%v)", plate, took, catchUpTimeout)
+				}
+			}
+			if took >= serveTimeout {
+				t.Errorf("exit of %s (gary behind: %v) took %v, want less than serveTimeout (%v)", plate, isBehind, took, serveTimeout)
 			}
 			if !slices.Equal(gary.requests, []string{"larry"}) {
 				t.Errorf("gary has pulled from %q", gary.requests)

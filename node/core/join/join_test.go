@@ -285,7 +285,7 @@ func TestHostNames(t *testing.T) {
 			}
 			for _, bad := range []string{"lot.test", "lot.test:-1"} {
 				if _, err := gary.greet(gary.ctx, bad); !errors.Is(err, errUnreachable) {
-					t.Errorf("%s: %v", bad, err)
+					t.Errorf("greeting the malformed address %q: got %v, want errUnreachable", bad, err)
 				}
 			}
 			gary.stop()

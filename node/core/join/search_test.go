@@ -191,8 +191,13 @@ func TestStart(t *testing.T) {
 				}
 				synctest.Wait()
 				w.set(func() {
-					if all := strings.Join(w.notices, "\n"); !strings.Contains(all, c.notice) || c.notice == "" && all != "" || strings.Count(all, c.notice) > 1 && c.notice != "" {
-						t.Errorf("people read %q, want %q once", all, c.notice)
+					all := strings.Join(w.notices, "\n")
+					if c.notice == "" {
+						if all != "" {
+							t.Errorf("start published the notices %q, want none", all)
+						}
+					} else if n := strings.Count(all, c.notice); n != 1 {
+						t.Errorf("start published the notices %q, which contain %q %d times, want once", all, c.notice, n)
 					}
 				})
 			})

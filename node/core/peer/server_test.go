@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -257,8 +258,20 @@ func TestServerRefusesStrangers(t *testing.T) {
 					link.Close()
 					time.Sleep(time.Second)
 					refused := s.takeRefused()
-					if want == "" && len(refused) > 0 || want != "" && (len(refused) != 2 || !strings.HasPrefix(refused[0], want) || !strings.HasPrefix(refused[1], want)) {
-						t.Errorf("after two connections with the cookie %q, the server refused %q, want %q", secret, refused, want)
+					what := fmt.Sprintf("after two connections with the cookie %q (hasReason: %v)", secret, hasReason)
+					switch {
+					case want == "":
+						if len(refused) > 0 {
+							t.Errorf("%s, the server reported the refusals %q, want none", what, refused)
+						}
+					case len(refused) != 2:
+						t.Errorf("%s, the server reported the refusals %q, want two starting with %q", what, refused, want)
+					default:
+						for _, got := range refused {
+							if !strings.HasPrefix(got, want) {
+								t.Errorf("%s, the server reported the refusal %q, want it to start with %q", what, got, want)
+							}
+						}
 					}
 				}
 			}

@@ -107,8 +107,17 @@ func TestMergedStateIsAnnounced(t *testing.T) {
 		if err := larry.MergeState(gary.State(), Delivery{}); err != nil {
 			t.Fatal(err)
 		}
-		if len(merges) != 1 || merges[0].Added != 3 || merges[0].Removed != removed || merges[0].Way != event.State || merges[0].Spaces.Taken != 1+gary.Taken() {
-			t.Errorf("round %d: the ledger has announced %+v, want 3 new vehicles, and %d that have left", round, merges, removed)
+		switch {
+		case len(merges) != 1:
+			t.Errorf("round %d: MergeState announced %d full-state events, want 1: %+v", round, len(merges), merges)
+		case merges[0].Added != 3:
+			t.Errorf("round %d: MergeState announced %d added vehicles, want 3", round, merges[0].Added)
+		case merges[0].Removed != removed:
+			t.Errorf("round %d: MergeState announced %d removed vehicles, want %d", round, merges[0].Removed, removed)
+		case merges[0].Way != event.State:
+			t.Errorf("round %d: MergeState announced Way = %q, want %q", round, merges[0].Way, event.State)
+		case merges[0].Spaces.Taken != 1+gary.Taken():
+			t.Errorf("round %d: MergeState announced %d taken spaces, want %d", round, merges[0].Spaces.Taken, 1+gary.Taken())
 		}
 		if digest, version := larry.DigestAndVersion(); digest != larry.Digest() || !larry.Covers(version) || !larry.Covers(gary.Version()) {
 			t.Errorf("round %d: the version is %v", round, version)
