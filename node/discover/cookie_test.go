@@ -32,9 +32,22 @@ func TestChangeCookie(t *testing.T) {
 		t.Fatal(err)
 	}
 	all, err := List(dir)
-	if err != nil || len(all) != 1 || all[0].Fingerprint != next || !slices.Equal(all[0].Retired, []string{home}) || all[0].Addr != "127.0.0.1:7946" {
-		t.Fatalf("%+v, %v", all, err)
+	if err != nil {
+		t.Fatalf("after ChangeCookie, List returned %v, want no error", err)
 	}
+	if len(all) != 1 {
+		t.Fatalf("after ChangeCookie, List = %+v, want one entry", all)
+	}
+	if got := all[0].Fingerprint; got != next {
+		t.Fatalf("after ChangeCookie, the entry has Fingerprint = %q, want %q", got, next)
+	}
+	if got, want := all[0].Retired, []string{home}; !slices.Equal(got, want) {
+		t.Fatalf("after ChangeCookie, the entry has Retired = %q, want %q", got, want)
+	}
+	if got, want := all[0].Addr, "127.0.0.1:7946"; got != want {
+		t.Fatalf("after ChangeCookie, the entry has Addr = %q, want %q", got, want)
+	}
+
 	conn, err := net.Dial("unix", all[0].Socket)
 	if err != nil {
 		t.Fatalf("a terminal cannot connect: %v", err)
@@ -87,12 +100,16 @@ func TestChangeCookieToTakenName(t *testing.T) {
 		t.Error("accepted a malformed fingerprint")
 	}
 	reserve(t, dir, ID{Name: "larry", Cluster: "parking", Fingerprint: next})
-	if err := c.ChangeCookie(next, nil); !errors.Is(err, ErrNameTaken) || strings.Contains(err.Error(), "\n") {
-		t.Errorf("%v", err)
+	if err := c.ChangeCookie(next, nil); !errors.Is(err, ErrNameTaken) {
+		t.Errorf("changing to a cookie under which the name is taken: got %v, want ErrNameTaken", err)
+	} else if strings.Contains(err.Error(), "\n") {
+		t.Errorf("changing to a cookie under which the name is taken: got %q, want a one-line error", err)
 	}
 	all, _ := List(dir)
-	if len(all) != 1 || all[0].Fingerprint != home {
-		t.Errorf("%+v", all)
+	if len(all) != 1 {
+		t.Errorf("after a refused ChangeCookie, List = %+v, want one entry", all)
+	} else if got := all[0].Fingerprint; got != home {
+		t.Errorf("after a refused ChangeCookie, the entry has Fingerprint = %q, want the original %q", got, home)
 	}
 	if _, err := os.Stat(pathsOf(dir, id("larry").fileStem()).lock); err != nil {
 		t.Error(err)

@@ -10,9 +10,14 @@ import (
 func TestDecodeMalformedEntry(t *testing.T) {
 	good := `{"name":"larry","cluster":"parking","fingerprint":"05dd294a383e66b9",` +
 		`"addr":"127.0.0.1:7946","pid":7,"incarnation":"18446744073709551615","started":"2026-01-02T03:04:05Z"}`
-	if e, err := decodeEntry(id("larry").fileStem(), []byte(good)); err != nil || e.Incarnation != 1<<64-1 {
-		t.Fatalf("%v, %v", e, err)
+	e, err := decodeEntry(id("larry").fileStem(), []byte(good))
+	if err != nil {
+		t.Fatalf("decoding a valid entry: got %v, want no error", err)
 	}
+	if want := uint64(1<<64 - 1); e.Incarnation != want {
+		t.Fatalf("decoding a valid entry: Incarnation = %d, want %d", e.Incarnation, want)
+	}
+
 	for _, swap := range [][2]string{
 		{`larry`, `Larry`}, {`larry`, `..`}, {`larry`, `larry\n`}, {`larry`, `moe`}, {`"parking"`, `""`}, {`"parking"`, `"garage"`},
 		{`05dd`, `05DD`}, {`05dd`, `ffff`}, {`127.0.0.1:7946`, `127.0.0.1`}, {`127.0.0.1:7946`, `127.0.0.1:0`},
@@ -40,9 +45,22 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := parsePort(e.Addr); err != nil || e.validate() != nil || e.PID <= 0 || e.fileStem() != stem || !fileNamePattern.MatchString(stem+".json") {
-			t.Fatalf("%q was read as %+v", data, e)
+		if _, err := parsePort(e.Addr); err != nil {
+			t.Fatalf("decodeEntry accepted %q with Addr = %q, want a valid address: %v", data, e.Addr, err)
 		}
+		if err := e.validate(); err != nil {
+			t.Fatalf("decodeEntry accepted %q as %+v, want an entry that passes validate: %v", data, e, err)
+		}
+		if e.PID <= 0 {
+			t.Fatalf("decodeEntry accepted %q with PID = %d, want a positive PID", data, e.PID)
+		}
+		if got := e.fileStem(); got != stem {
+			t.Fatalf("decodeEntry accepted %q with file stem %q, want %q", data, got, stem)
+		}
+		if name := stem + ".json"; !fileNamePattern.MatchString(name) {
+			t.Fatalf("decodeEntry accepted %q from the file %q, want a name that matches %v", data, name, fileNamePattern)
+		}
+
 		again, err := json.Marshal(e)
 		if err != nil {
 			t.Fatal(err)
@@ -51,8 +69,11 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("an entry of %d bytes", len(again))
 		}
 		back, err := decodeEntry(stem, again)
-		if err != nil || !back.Started.Equal(e.Started) {
-			t.Fatalf("%s: %v", again, err)
+		if err != nil {
+			t.Fatalf("decoding the re-encoded entry %s: got %v, want no error", again, err)
+		}
+		if !back.Started.Equal(e.Started) {
+			t.Fatalf("decoding the re-encoded entry %s: Started = %v, want %v", again, back.Started, e.Started)
 		}
 		back.Started = e.Started
 		if !reflect.DeepEqual(back, e) {

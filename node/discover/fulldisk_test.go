@@ -25,8 +25,17 @@ func TestClaimOnFullDisk(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		dir, id := filepath.Join(d.Dir, "parking"), ID{Cluster: "parking", Name: "larry", Fingerprint: strings.Repeat("0", 16)}
 		mustFail := func(what string, err error) {
-			if err == nil || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), "\n") {
-				t.Errorf("%s: %v", what, err)
+			if err == nil {
+				t.Errorf("writing %s to a full disk succeeded, want an error", what)
+				return
+			}
+			for _, want := range []string{dir, syscall.ENOSPC.Error()} {
+				if !strings.Contains(err.Error(), want) {
+					t.Errorf("writing %s to a full disk: got %v, want an error containing %q", what, err, want)
+				}
+			}
+			if strings.Contains(err.Error(), "\n") {
+				t.Errorf("writing %s to a full disk: got %q, want a one-line error", what, err)
 			}
 		}
 		d.Fill()

@@ -68,8 +68,10 @@ func TestSubdirectoryOfAnotherUser(t *testing.T) {
 		}
 		giveAway(t, filepath.Join(dir, name))
 		_, err := ReserveName(dir, id("larry"))
-		if !errors.Is(err, ErrRuntimeDir) || !strings.Contains(err.Error(), name+" belongs to another user") {
-			t.Errorf("%s: %v", name, err)
+		if !errors.Is(err, ErrRuntimeDir) {
+			t.Errorf("ReserveName when %s is another user's symlink: got %v, want ErrRuntimeDir", name, err)
+		} else if want := name + " belongs to another user"; !strings.Contains(err.Error(), want) {
+			t.Errorf("ReserveName when %s is another user's symlink: got %v, want an error containing %q", name, err, want)
 		}
 
 		// The nodes of that user have created the directory.

@@ -36,8 +36,20 @@ func TestCookieChangesAgainAndAgain(t *testing.T) {
 			}
 		}
 		got, err := List(dir)
-		if err != nil || len(got) != 1 || got[0].ID != next || got[0].Socket != c.Socket() || got[0].Addr != "127.0.0.1:7946" {
-			t.Fatalf("after change %d: %+v, %v", n, got, err)
+		if err != nil {
+			t.Fatalf("after cookie change %d, List returned %v, want no error", n, err)
+		}
+		if len(got) != 1 {
+			t.Fatalf("after cookie change %d, List = %+v, want one entry", n, got)
+		}
+		if got[0].ID != next {
+			t.Fatalf("after cookie change %d, the entry has ID = %+v, want %+v", n, got[0].ID, next)
+		}
+		if want := c.Socket(); got[0].Socket != want {
+			t.Fatalf("after cookie change %d, the entry has Socket = %q, want %q", n, got[0].Socket, want)
+		}
+		if want := "127.0.0.1:7946"; got[0].Addr != want {
+			t.Fatalf("after cookie change %d, the entry has Addr = %q, want %q", n, got[0].Addr, want)
 		}
 		if want := retired[max(0, len(retired)-maxRetired):]; fmt.Sprint(got[0].Retired) != fmt.Sprint(want) {
 			t.Errorf("after change %d, these cookies have retired: %v, want %v", n, got[0].Retired, want)

@@ -71,7 +71,7 @@ func TestSlowFirstServer(t *testing.T) {
 			func(context.Context) ([]netip.AddrPort, error) { return nil, dns.ErrNoName },
 		})
 		if err != nil || !slices.Equal(got, []netip.AddrPort{private}) {
-			t.Errorf("%v, %v", got, err)
+			t.Errorf("FirstAnswer = %v, %v; want the slow first server's answer [%v], nil", got, err, private)
 		}
 	})
 }
@@ -97,7 +97,9 @@ func TestOtherServers(t *testing.T) {
 // Lookup finds the names of this host without a name server.
 func TestLookup(t *testing.T) {
 	got, err := dns.Lookup(t.Context(), "localhost")
-	if err != nil || len(got) == 0 || !got[0].IsLoopback() {
-		t.Errorf("%v, %v", got, err)
+	if err != nil {
+		t.Errorf("Lookup(localhost) returned %v, want no error", err)
+	} else if len(got) == 0 || !got[0].IsLoopback() {
+		t.Errorf("Lookup(localhost) = %v, want a loopback address first", got)
 	}
 }

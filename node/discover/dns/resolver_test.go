@@ -55,8 +55,13 @@ func TestNew(t *testing.T) {
 		"lot.test\nname: something": false,
 	} {
 		_, err := dns.New(text)
-		if (err == nil) != valid || err != nil && strings.Contains(err.Error(), "\n") {
-			t.Errorf("%q: %v", text, err)
+		switch {
+		case valid && err != nil:
+			t.Errorf("New(%q) returned %v, want no error", text, err)
+		case !valid && err == nil:
+			t.Errorf("New(%q) succeeded, want an error", text)
+		case err != nil && strings.Contains(err.Error(), "\n"):
+			t.Errorf("New(%q) returned %q, want a one-line error", text, err)
 		}
 	}
 }
@@ -170,7 +175,7 @@ func TestRefusedConnection(t *testing.T) {
 	r, _ := dns.New("lot.test", "127.0.0.1:1")
 	begin := time.Now()
 	if got, err := r.Seeds(t.Context()); len(got) > 0 || err == nil {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("Seeds with a name server that refuses connections = %v, %v; want no addresses and an error", got, err)
 	}
 	if took := time.Since(begin); took > 20*time.Second {
 		t.Errorf("it took %v", took)

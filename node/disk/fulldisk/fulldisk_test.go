@@ -30,8 +30,11 @@ func TestDisk(t *testing.T) {
 					d.Fail(failing)
 				}
 				for step, err := range map[Syscall]error{Sync: f.Sync(), Rename: os.Rename(path, path+"2"), Close: f.Close()} {
-					if errors.Is(err, syscall.ENOSPC) != (step == failing) {
-						t.Errorf("%s: %v", step, err)
+					switch isFull := errors.Is(err, syscall.ENOSPC); {
+					case step == failing && !isFull:
+						t.Errorf("after Fail(%q), %s returned %v, want ENOSPC", failing, step, err)
+					case step != failing && isFull:
+						t.Errorf("%s returned %v, want no ENOSPC from a step that wasn't set to fail", step, err)
 					}
 				}
 			})
