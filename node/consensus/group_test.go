@@ -288,8 +288,25 @@ func TestNodesAreCutOffInTurn(t *testing.T) {
 					t.Errorf("round %d: %s has %+v, %v", round, n.Self.Node, n.Replica.Spaces(), err)
 				}
 				all := []string{"gary", "harry", "larry"}
-				if s := n.Describe(); !slices.Contains(all, s.Leader) || !slices.Equal(s.Voters, all) || !s.IsVoter || s.Problem != "" || s.Term == 0 || s.Applied == 0 {
-					t.Errorf("round %d: %s describes the group as %+v", round, n.Self.Node, s)
+				s := n.Describe()
+				what := fmt.Sprintf("round %d: after the heal, %s's status", round, n.Self.Node)
+				if !slices.Contains(all, s.Leader) {
+					t.Errorf("%s has Leader = %q, want one of %q", what, s.Leader, all)
+				}
+				if !slices.Equal(s.Voters, all) {
+					t.Errorf("%s has Voters = %q, want %q", what, s.Voters, all)
+				}
+				if !s.IsVoter {
+					t.Errorf("%s has IsVoter = false, want true", what)
+				}
+				if s.Problem != "" {
+					t.Errorf("%s has Problem = %q, want none", what, s.Problem)
+				}
+				if s.Term == 0 {
+					t.Errorf("%s has Term = 0, want at least 1", what)
+				}
+				if s.Applied == 0 {
+					t.Errorf("%s has Applied = 0, want at least 1", what)
 				}
 				if g, s := n.Group(), n.Describe(); g.Leader != s.Leader || g.Term != s.Term || !slices.Equal(g.Voters, all) {
 					t.Errorf("round %d: the page of %s shows the group as %+v", round, n.Self.Node, g)

@@ -284,8 +284,19 @@ func TestTwoLots(t *testing.T) {
 			for name, n := range g.nodes {
 				isOlder, err := slices.Contains(sides[0], name), n.CatchUp(t.Context())
 				want := fmt.Sprintf("there are two lots; gary keeps the older one; quit %s, and start it again to join that lot", name)
-				if isRefused := isUsed && !isOlder; (err != nil) != isRefused || isRefused && (!strings.Contains(err.Error(), want) || !strings.Contains(n.Awaited(), want) || n.HasQuorum()) {
-					t.Errorf("used: %v, %s answers %v, and waits for %q", isUsed, name, err, n.Awaited())
+				what := fmt.Sprintf("after the lots met (younger lot used: %v)", isUsed)
+				if isRefused := isUsed && !isOlder; isRefused {
+					if err == nil || !strings.Contains(err.Error(), want) {
+						t.Errorf("%s, CatchUp on %s returned %v, want an error containing %q", what, name, err, want)
+					}
+					if got := n.Awaited(); !strings.Contains(got, want) {
+						t.Errorf("%s, Awaited on %s = %q, want it to contain %q", what, name, got, want)
+					}
+					if n.HasQuorum() {
+						t.Errorf("%s, HasQuorum on %s = true, want false in the younger lot", what, name)
+					}
+				} else if err != nil {
+					t.Errorf("%s, CatchUp on %s returned %v, want no error; Awaited = %q", what, name, err, n.Awaited())
 				}
 				if _, isIn := n.Replica.Vehicle("OLDER"); isIn == (isUsed && !isOlder) {
 					t.Errorf("used: %v, %s has the vehicle of the older lot: %v", isUsed, name, isIn)

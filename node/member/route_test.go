@@ -78,8 +78,15 @@ func TestStampsFit(t *testing.T) {
 		stamped := 0
 		for i, m := range r.GetBroadcasts(overhead, size+room) {
 			original := [][]byte{change, other, change}[i]
-			if !bytes.HasPrefix(m, original) || len(m) != len(original) && len(m) != len(original)+stampSize || i == 1 && len(m) != len(other) {
-				t.Errorf("%q became %q", original, m)
+			what := fmt.Sprintf("with %d spare bytes, broadcast %d", room, i)
+			if !bytes.HasPrefix(m, original) {
+				t.Errorf("%s is %q, want it to start with the original message %q", what, m, original)
+			}
+			if len(m) != len(original) && len(m) != len(original)+stampSize {
+				t.Errorf("%s has %d bytes, want %d, or %d with a stamp", what, len(m), len(original), len(original)+stampSize)
+			}
+			if i == 1 && len(m) != len(other) {
+				t.Errorf("%s is %q, want %q without a stamp because it isn't a change to the lot", what, m, other)
 			}
 			if len(m) > len(original) {
 				stamped++
