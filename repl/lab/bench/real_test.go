@@ -163,8 +163,14 @@ func TestEveryWorkload(t *testing.T) {
 		t.Errorf("%d results and %d calls for %d workloads", len(r.Results), calls, len(Names()))
 	}
 	for _, x := range r.Results {
-		if x.Nodes != 3 || x.Runs != 1 || len(x.Versions) > 0 {
-			t.Errorf("%s: %+v", x.Workload, x)
+		if x.Nodes != 3 {
+			t.Errorf("workload %s reports %d nodes, want 3", x.Workload, x.Nodes)
+		}
+		if x.Runs != 1 {
+			t.Errorf("workload %s reports %d runs, want 1", x.Workload, x.Runs)
+		}
+		if len(x.Versions) > 0 {
+			t.Errorf("workload %s reports nodes with other versions %q, want none", x.Workload, x.Versions)
 		}
 		for _, n := range x.Values {
 			if n.Median < 0 {
@@ -198,7 +204,7 @@ func TestRequestsAtLeader(t *testing.T) {
 		cfg.Clients, cfg.Flags = 4, []string{"--ledger", ledger}
 		r, err := Run(t.Context(), cfg, ignoreResult)
 		if err != nil {
-			t.Fatalf("%s: %v", ledger, err)
+			t.Fatalf("running the requests and failover workloads with --ledger %s: unexpected error: %v", ledger, err)
 		}
 		if values := r.Results[0].Values; values[0].Name != want || values[0].Median < 1 {
 			t.Errorf("%s: %+v, want %s", ledger, values[0], want)
@@ -393,7 +399,7 @@ func TestMeasureRunningCluster(t *testing.T) {
 	exec := func(line string) string {
 		var out strings.Builder
 		if err := nodes[0].Client.Exec(t.Context(), repl.Parse(line), repl.Options{Format: repl.JSON}, &out, io.Discard); err != nil {
-			t.Fatalf("%s: %v", line, err)
+			t.Fatalf("running %q on ann: unexpected error: %v", line, err)
 		}
 		return out.String()
 	}

@@ -159,28 +159,76 @@ func TestJSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(out.String()), &doc); err != nil {
 		t.Fatal(err)
 	}
-	if doc.Date != "2026-11-25T12:00:00Z" || doc.Machine.Cores != 1 || len(doc.Results) != 2 {
-		t.Fatalf("%+v", doc)
+	if want := "2026-11-25T12:00:00Z"; doc.Date != want {
+		t.Fatalf("WriteJSON wrote date %q, want %q", doc.Date, want)
 	}
+	if doc.Machine.Cores != 1 {
+		t.Fatalf("WriteJSON wrote a machine with %d cores, want 1", doc.Machine.Cores)
+	}
+	if len(doc.Results) != 2 {
+		t.Fatalf("WriteJSON wrote %d results, want 2", len(doc.Results))
+	}
+
 	first, second := doc.Results[0], doc.Results[1]
-	if *first.Size != 1000 || first.Runs != 2 || second.Size != nil || len(second.Values) > 0 {
-		t.Errorf("%+v", doc)
+	if *first.Size != 1000 {
+		t.Errorf("first JSON result has size %d, want 1000", *first.Size)
 	}
-	if len(first.Latencies) != 1 || first.Latencies[0].Count != 40 || first.Latencies[0].Unit != "s" || len(first.Latencies[0].Quantiles) != len(quantiles) {
-		t.Errorf("%+v", first.Latencies)
+	if first.Runs != 2 {
+		t.Errorf("first JSON result has %d runs, want 2", first.Runs)
 	}
-	if v := first.Values[0]; v.Median != 1000 || v.Min != 900 || v.Max != 1100 || v.Unit != "B" {
-		t.Errorf("%+v", v)
+	if second.Size != nil {
+		t.Errorf("second JSON result has size %d, want none for a workload that doesn't preload", *second.Size)
+	}
+	if len(second.Values) > 0 {
+		t.Errorf("second JSON result has values %+v, want none for a workload that never ran", second.Values)
+	}
+
+	if len(first.Latencies) != 1 {
+		t.Errorf("first JSON result has %d latency distributions, want 1: %+v", len(first.Latencies), first.Latencies)
+	} else {
+		d := first.Latencies[0]
+		if d.Count != 40 {
+			t.Errorf("JSON latency %q has count %d, want 40", d.Name, d.Count)
+		}
+		if d.Unit != "s" {
+			t.Errorf(`JSON latency %q has unit %q, want "s"`, d.Name, d.Unit)
+		}
+		if len(d.Quantiles) != len(quantiles) {
+			t.Errorf("JSON latency %q has %d quantiles, want %d: %+v", d.Name, len(d.Quantiles), len(quantiles), d.Quantiles)
+		}
+	}
+
+	v := first.Values[0]
+	if v.Median != 1000 {
+		t.Errorf("JSON value %q has median %v, want 1000", v.Name, v.Median)
+	}
+	if v.Min != 900 || v.Max != 1100 {
+		t.Errorf("JSON value %q ranges from %v to %v, want 900 to 1100", v.Name, v.Min, v.Max)
+	}
+	if v.Unit != "B" {
+		t.Errorf(`JSON value %q has unit %q, want "B"`, v.Name, v.Unit)
 	}
 }
 
 func TestMedian(t *testing.T) {
 	var s runSpread
-	if s = s.add(4); s.Median != 4 || s.formatRange("B") != "" {
-		t.Errorf("%+v %q", s, s.formatRange("B"))
+	s = s.add(4)
+	if s.Median != 4 {
+		t.Errorf("after adding 4, Median = %v, want 4", s.Median)
 	}
-	if s = s.add(9).add(1); s.Median != 4 || s.Min != 1 || s.Max != 9 || !slices.Equal(s.Runs, []float64{4, 9, 1}) {
-		t.Errorf("%+v", s)
+	if got := s.formatRange("B"); got != "" {
+		t.Errorf("formatRange of a single run = %q, want an empty string", got)
+	}
+
+	s = s.add(9).add(1)
+	if s.Median != 4 {
+		t.Errorf("after adding 4, 9 and 1, Median = %v, want 4", s.Median)
+	}
+	if s.Min != 1 || s.Max != 9 {
+		t.Errorf("after adding 4, 9 and 1, Min, Max = %v, %v; want 1, 9", s.Min, s.Max)
+	}
+	if want := []float64{4, 9, 1}; !slices.Equal(s.Runs, want) {
+		t.Errorf("after adding 4, 9 and 1, Runs = %v, want %v", s.Runs, want)
 	}
 }
 
@@ -221,7 +269,7 @@ func TestPlots(t *testing.T) {
 				break
 			}
 			if err != nil {
-				t.Fatalf("%s: %v", name, err)
+				t.Fatalf("WritePlots wrote %s, which is not well-formed XML: %v", name, err)
 			}
 			if e, ok := tok.(xml.StartElement); ok && e.Name.Local == "text" {
 				texts++

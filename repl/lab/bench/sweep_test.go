@@ -23,8 +23,18 @@ func TestFitPowerLaw(t *testing.T) {
 	for exponent, want := range map[float64]string{0: "0.00", 0.5: "0.50", 1: "1.00", 2: "2.00", -0.75: "-0.75", 0.623: "0.62", -0.001: "0.00"} {
 		for from, xs := range map[int][]float64{2: {2, 3, 5, 10, 50}, 1000: {0, 1e3, 1e4, 1e5, 1e6}} {
 			g, ok := fitPowerLaw(plotFunction(xs, func(x float64) float64 { return 3e-4 * math.Pow(max(x, 1), exponent) }))
-			if !ok || math.Abs(g.Exponent-exponent) > 1e-9 || g.exponentText() != want || g.From != from || g.To != int(xs[len(xs)-1]) {
-				t.Errorf("x^%v at %v: %+v %v, written as %s", exponent, xs, g, ok, g.exponentText())
+			if !ok {
+				t.Errorf("fitPowerLaw of x^%v at %v found no fit, want exponent %v", exponent, xs, exponent)
+				continue
+			}
+			if math.Abs(g.Exponent-exponent) > 1e-9 {
+				t.Errorf("fitPowerLaw of x^%v at %v: got exponent %v, want %v", exponent, xs, g.Exponent, exponent)
+			}
+			if got := g.exponentText(); got != want {
+				t.Errorf("fitPowerLaw of x^%v at %v: exponentText() = %q, want %q", exponent, xs, got, want)
+			}
+			if to := int(xs[len(xs)-1]); g.From != from || g.To != to {
+				t.Errorf("fitPowerLaw of x^%v at %v: got range %d to %d, want %d to %d", exponent, xs, g.From, g.To, from, to)
 			}
 		}
 	}
@@ -33,7 +43,7 @@ func TestFitPowerLaw(t *testing.T) {
 		return x * x * map[float64]float64{1: 2, 2: 0.5, 4: 0.5, 8: 2}[x]
 	}))
 	if !ok || math.Abs(g.Exponent-2) > 1e-9 {
-		t.Errorf("%+v, %v", g, ok)
+		t.Errorf("fitPowerLaw of x^2 with symmetric noise: got exponent %v, ok %v; want 2, true", g.Exponent, ok)
 	}
 	for name, points := range map[string][]chart.Point{
 		"no points":         nil,
@@ -44,7 +54,7 @@ func TestFitPowerLaw(t *testing.T) {
 		"a negative figure": plotFunction([]float64{3, 10, 30}, func(x float64) float64 { return x - 10 }),
 	} {
 		if g, ok := fitPowerLaw(points); ok {
-			t.Errorf("%s: %+v", name, g)
+			t.Errorf("%s: fitPowerLaw(%v) found exponent %v, want no fit", name, points, g.Exponent)
 		}
 	}
 }
@@ -100,10 +110,27 @@ idle   grows as
 	if err := json.Unmarshal([]byte(out.String()), &doc); err != nil {
 		t.Fatal(err)
 	}
-	if g := doc.Growth; len(g) != 4 || math.Abs(g[2].Exponent-0.5) > 1e-9 || g[2].Workload != "idle" ||
-		g[2].Figure != "sent, 1000 vehicles" || g[2].Along != "nodes" || g[2].From != 3 || g[2].To != 50 {
-		t.Errorf("%+v", doc.Growth)
+	if len(doc.Growth) != 4 {
+		t.Errorf("WriteJSON wrote %d growth entries, want 4: %+v", len(doc.Growth), doc.Growth)
+	} else {
+		g := doc.Growth[2]
+		if math.Abs(g.Exponent-0.5) > 1e-9 {
+			t.Errorf("JSON growth[2] has exponent %v, want 0.5", g.Exponent)
+		}
+		if want := "idle"; g.Workload != want {
+			t.Errorf("JSON growth[2] has workload %q, want %q", g.Workload, want)
+		}
+		if want := "sent, 1000 vehicles"; g.Figure != want {
+			t.Errorf("JSON growth[2] has figure %q, want %q", g.Figure, want)
+		}
+		if want := "nodes"; g.Along != want {
+			t.Errorf("JSON growth[2] is measured along %q, want %q", g.Along, want)
+		}
+		if g.From != 3 || g.To != 50 {
+			t.Errorf("JSON growth[2] ranges from %d to %d, want 3 to 50", g.From, g.To)
+		}
 	}
+
 	var labels []string
 	charts, _ := sweeps[0].drawCharts("idle", r.Results)
 	for _, c := range charts {

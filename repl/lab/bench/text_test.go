@@ -14,10 +14,10 @@ func TestCounts(t *testing.T) {
 		}
 	}
 	if all, err := ParseCounts("3, 10,1k"); err != nil || len(all) != 3 || all[2] != 1000 {
-		t.Errorf("%v, %v", all, err)
+		t.Errorf(`ParseCounts("3, 10,1k") = %v, %v; want three counts ending in 1000, and no error`, all, err)
 	}
 	if all, err := ParseCounts("3,,10"); err == nil {
-		t.Errorf("%v", all)
+		t.Errorf(`ParseCounts("3,,10") = %v, want an error for the empty count`, all)
 	}
 	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1k", 1234: "1234", 2500: "2.5k", 100_000: "100k", 1_000_000: "1M", 1_500_000: "1.5M"} {
 		if got := formatCount(n); got != want {
