@@ -118,8 +118,12 @@ func TestNoLineOfLessonIsDropped(t *testing.T) {
 // A # in the quotes of a plate begins no comment, which would hide the rest of the expectation.
 func TestCommentSignInQuotes(t *testing.T) {
 	for expected, holds := range map[string]bool{`"A #1" 2 gary`: true, `"A #1" 2 larry`: false, `“A #1” 3`: false, `"A" # 1 "larry"`: true} {
-		if err := checkAnswer(t, " A #1   2   gary", expected); (err == nil) != holds {
-			t.Errorf("%s: %v", expected, err)
+		const output = " A #1   2   gary"
+		switch err := checkAnswer(t, output, expected); {
+		case holds && err != nil:
+			t.Errorf("checking %#q against %q: got error %v, want a match", expected, output, err)
+		case !holds && err == nil:
+			t.Errorf("checking %#q against %q: got a match, want an error", expected, output)
 		}
 	}
 }

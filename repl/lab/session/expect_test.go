@@ -69,8 +69,13 @@ func TestCheckWords(t *testing.T) {
 		if held != c.held {
 			t.Errorf("%q: %d held, want %d", c.expected, held, c.held)
 		}
-		if (err == nil) != (c.missing == "") || err != nil && !strings.Contains(err.Error(), "expected   "+c.missing+"\n") {
-			t.Errorf("%q: %v", c.expected, err)
+		switch want := "expected   " + c.missing + "\n"; {
+		case c.missing == "" && err != nil:
+			t.Errorf("checking %q against %q: got error %v, want a match", c.expected, text, err)
+		case c.missing != "" && err == nil:
+			t.Errorf("checking %q against %q: got a match, want an error containing %q", c.expected, text, want)
+		case err != nil && !strings.Contains(err.Error(), want):
+			t.Errorf("checking %q against %q: got error %q, want it to contain %q", c.expected, text, err, want)
 		}
 	}
 }

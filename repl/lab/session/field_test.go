@@ -9,7 +9,7 @@ func checkField(t *testing.T, text string) error {
 	t.Helper()
 	e, err := newExpectation(1, text, splitWords(text))
 	if err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("parsing the expectation %#q: unexpected error: %v", text, err)
 	}
 	_, err = answer{document: testDocument}.check([]expectation{e})
 	return err

@@ -53,7 +53,7 @@ func TestDiskFullWhileRecording(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := record(d.Fill); err == nil || err.Error() != "no space left on device" {
-			t.Errorf("%v", err)
+			t.Errorf(`recording while the disk fills up: got error %v, want "no space left on device"`, err)
 		}
 		if now, err := os.ReadFile(path); err != nil || string(now) != string(old) {
 			t.Errorf("the older recording is now %.200q, %v", now, err)

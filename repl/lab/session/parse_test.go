@@ -135,12 +135,26 @@ func TestParseEncodings(t *testing.T) {
 	} {
 		s, err := Parse("x.park", strings.NewReader(saved))
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Parse(%q): unexpected error: %v", name, saved, err)
+			continue
+		}
+		if want := "Ü"; s.Title != want {
+			t.Errorf("%s: parsed script has title %q, want %q", name, s.Title, want)
+		}
+		if len(s.lines) != 3 {
+			t.Errorf("%s: parsed script has %d lines, want 3", name, len(s.lines))
 			continue
 		}
 		c := s.lines[len(s.lines)-1].command
-		if s.Title != "Ü" || len(s.lines) != 3 || c.node != "larry" || c.line != "read" || len(c.expected) != 1 || c.expected[0].line != 4 {
-			t.Errorf("%s: %q, %+v", name, s.Title, c)
+		if c.node != "larry" || c.line != "read" {
+			t.Errorf(`%s: parsed script ends with command %q on node %q, want "read" on "larry"`, name, c.line, c.node)
+		}
+		if len(c.expected) != 1 {
+			t.Errorf("%s: parsed command has %d expectations, want 1: %+v", name, len(c.expected), c.expected)
+			continue
+		}
+		if got := c.expected[0].line; got != 4 {
+			t.Errorf("%s: parsed expectation is on line %d, want 4", name, got)
 		}
 	}
 }

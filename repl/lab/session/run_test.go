@@ -439,8 +439,11 @@ func TestInterrupt(t *testing.T) {
 			defer cancel()
 			cfg := testConfig(t, &triggerWriter{text: "now\n", trigger: cancel})
 			r := playScript(ctx, t, cfg, script)
-			if !r.Interrupted() || !strings.HasSuffix(r.String(), ", interrupted") {
-				t.Errorf("%v: %v", r, r.Err)
+			if !r.Interrupted() {
+				t.Errorf("after cancelling the script, Interrupted() = false, want true; error: %v", r.Err)
+			}
+			if got, want := r.String(), ", interrupted"; !strings.HasSuffix(got, want) {
+				t.Errorf("after cancelling the script, the summary is %q, want suffix %q", got, want)
 			}
 		})
 	}

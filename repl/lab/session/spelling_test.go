@@ -32,10 +32,13 @@ func TestExpectationsAsEditorsSaveThem(t *testing.T) {
 			text := strings.Join([]string{"start larry —ledger “crdt”", "\ufefflarry> read", "  " + line, ""}, end)
 			s, err := Parse("x.park", strings.NewReader(text))
 			if err != nil {
-				t.Fatalf("%+q: %v", text, err)
+				t.Fatalf("Parse(%+q): unexpected error: %v", text, err)
 			}
-			if _, err := got.check(s.lines[1].command.expected); (err == nil) != holds {
-				t.Errorf("%+q: %v", text, err)
+			switch _, err := got.check(s.lines[1].command.expected); {
+			case holds && err != nil:
+				t.Errorf("checking the expectation in script %+q: got error %v, want a match", text, err)
+			case !holds && err == nil:
+				t.Errorf("checking the expectation in script %+q: got a match, want an error; the answer was %+q with document %s", text, got.text, got.document)
 			}
 		}
 	}

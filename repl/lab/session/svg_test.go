@@ -113,8 +113,14 @@ func TestRecordReplacesOnlyRecordings(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := Record(RecordConfig{Path: file})
-		if (err == nil) != want || !want && !strings.HasSuffix(err.Error(), "x.cast: the file exists and is not a recording; choose another name, or delete the file") {
-			t.Errorf("%.80q: %v", text, err)
+		const refusal = "x.cast: the file exists and is not a recording; choose another name, or delete the file"
+		switch {
+		case want && err != nil:
+			t.Errorf("Record over a file containing %.80q: got error %v, want success", text, err)
+		case !want && err == nil:
+			t.Errorf("Record over a file containing %.80q succeeded, want an error ending in %q", text, refusal)
+		case !want && !strings.HasSuffix(err.Error(), refusal):
+			t.Errorf("Record over a file containing %.80q: got error %q, want suffix %q", text, err, refusal)
 		}
 		if err == nil {
 			err = r.Close(true)

@@ -209,10 +209,10 @@ func FuzzUpdate(f *testing.F) {
 		text := strings.Join(updated, "")
 		now, err := Parse("x.park", strings.NewReader(text))
 		if err != nil {
-			t.Fatalf("%v\n%s", err, text)
+			t.Fatalf("after updating its expectations, the script no longer parses: %v\nscript:\n%s", err, text)
 		}
 		if _, err := (answer{text: shown}).check(now.lines[1].command.expected); err != nil {
-			t.Fatalf("%v\n%s", err, text)
+			t.Fatalf("expectations updated from the answer %q don't match that answer: %v\nscript:\n%s", shown, err, text)
 		}
 	})
 }
