@@ -93,7 +93,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 		{"another port, which is the same site", "GET", "/ui/events", []string{"Sec-Fetch-Site", "same-site"}, 403},
 	} {
 		if r := p.request(c.method, c.path, `{"node":"larry","line":"heal"}`, c.headers...); r.status != c.want {
-			t.Errorf("%s: %d %s", c.what, r.status, r.body)
+			t.Errorf("%s: %s %s with headers %q: got status %d, want %d; body: %s", c.what, c.method, c.path, c.headers, r.status, c.want, r.body)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestCommandThatWaits(t *testing.T) {
 			}
 		}
 		if r := p.request("POST", "/ui/command", `{"node":"larry","line":"await members 2"}`); r.status != 200 || !strings.Contains(r.body, "done") {
-			t.Errorf("%d %s", r.status, r.body)
+			t.Errorf(`posting a command that outlasts the server's timeouts: got status %d, body %q; want 200 and a body containing "done"`, r.status, r.body)
 		}
 	})
 }

@@ -27,7 +27,7 @@ func TestNext(t *testing.T) {
 	p.StartSession(play)
 	for body, want := range map[string]int{`{"slide":7,"text":"no"}`: http.StatusOK, `{"slide":"7"}`: http.StatusBadRequest, "{\"text\":\"\xff\"}": http.StatusBadRequest} {
 		if r := p.request("POST", "/ui/next", body); r.status != want {
-			t.Errorf("%q: %d %s", body, r.status, r.body)
+			t.Errorf("POST /ui/next with %#q: got status %d, want %d; body: %s", body, r.status, want, r.body)
 		}
 	}
 	p.request("POST", "/ui/next", `{"skipTo":12}`)

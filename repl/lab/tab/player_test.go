@@ -73,7 +73,7 @@ func TestAwaitExtendsStep(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"await members 2 2m", sourced(t, "await members 2 2m")} {
 		if r := playSimulated(t, node.Ledger, "start ann", "! ann> "+command, "   timed out after 2m0s waiting for"); r.Err != nil {
-			t.Errorf("%s: %v", command, r.Err)
+			t.Errorf("playing %q: the script failed, want the step to last until await's own 2m timeout: %v", command, r.Err)
 		}
 	}
 	r := playSimulated(t, node.Ledger, "start ann", "? ann> watch await members 1 1s")
