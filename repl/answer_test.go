@@ -52,7 +52,7 @@ func TestTextAnswers(t *testing.T) {
 			"read ABC": "\nABC is not in the lot\n", "read abc*": "\nno plate in the lot begins with abc\n", "read ABC* --limit 0": " and 1 more",
 		} {
 			if got := gary.mustExec(line); !strings.Contains(got, want) {
-				t.Errorf("%s: %s", line, got)
+				t.Errorf("output of %q does not contain %q:\n%s", line, want, got)
 			}
 		}
 		checkEqual(t, "gates", gary.mustExec("gates"), strings.Join([]string{

@@ -92,7 +92,7 @@ func TestAwaitTimesOut(t *testing.T) {
 			if want != "" {
 				larry.mustFail(line, lot.Timeout, want)
 			} else if got := larry.mustExec(line); !strings.HasPrefix(got, "ok   after 0s") {
-				t.Errorf("%s: %s", line, got)
+				t.Errorf(`running %q when the condition already holds: got %q, want prefix "ok   after 0s"`, line, got)
 			}
 		}
 	})
@@ -144,7 +144,7 @@ func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 			var out, remarks strings.Builder
 			err := larry.Exec(t.Context(), Parse("await members 2 5s"), opt, &out, &remarks)
 			if err == nil || lot.CodeOf(err) != lot.Timeout {
-				t.Errorf("%+v: %v", opt, err)
+				t.Errorf("awaiting 2 members on a lone node with options %+v: got error %v, want code %q", opt, err, lot.Timeout)
 			}
 			want := ""
 			if opt.Width > 0 && opt.Format == Table {

@@ -126,7 +126,7 @@ func (a *terminal) mustExec(line string) string {
 	a.t.Helper()
 	out, _, err := a.exec(line)
 	if err != nil {
-		a.t.Fatalf("%s> %s: %v", a.node.Name(), line, err)
+		a.t.Fatalf("running %q on %s: unexpected error: %v", line, a.node.Name(), err)
 	}
 	return out
 }

@@ -14,8 +14,11 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 		"track_entry": "track_entry", "track-entry": "track_entry", "TRACK_ENTRY": "track_entry",
 		"kill-node": "kill-node", "kill_node": "kill-node", "Read": "read",
 	} {
-		if c, err := findCommand(name); err != nil || c.Name != want {
-			t.Errorf("%s: %v, %v", name, c, err)
+		switch c, err := findCommand(name); {
+		case err != nil:
+			t.Errorf("findCommand(%q): got error %v, want command %q", name, err, want)
+		case c.Name != want:
+			t.Errorf("findCommand(%q): got command %q, want %q", name, c.Name, want)
 		}
 	}
 	for name, want := range map[string]string{

@@ -76,8 +76,14 @@ func TestCookieWarnsOfInvisibleCharacters(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, remarks, err := larry.exec(tt.line + next)
-			if want := "warning: the cookie in " + next + " " + tt.want; err != nil || tt.want != "" && !strings.HasPrefix(remarks, want) || tt.want == "" && remarks != "" {
-				t.Errorf("%q: %q, %v, want %q", tt.text, remarks, err, want)
+			want := "warning: the cookie in " + next + " " + tt.want
+			switch {
+			case err != nil:
+				t.Errorf("running %q on a file containing %q: unexpected error: %v; remarks: %q", tt.line+next, tt.text, err, remarks)
+			case tt.want == "" && remarks != "":
+				t.Errorf("running %q on a file containing %q: got remarks %q, want none", tt.line+next, tt.text, remarks)
+			case tt.want != "" && !strings.HasPrefix(remarks, want):
+				t.Errorf("running %q on a file containing %q: got remarks %q, want prefix %q", tt.line+next, tt.text, remarks, want)
 			}
 			keys, err := cookie.Derive(tt.text)
 			if err != nil {

@@ -166,8 +166,13 @@ func TestEventDocuments(t *testing.T) {
 					Type, Observer, Node, Plate string
 					At                          time.Time
 				}
-				if err := json.Unmarshal([]byte(line), &e); err != nil || e.Observer != "larry" || e.At.IsZero() {
-					t.Errorf("%s: %v", line, err)
+				switch err := json.Unmarshal([]byte(line), &e); {
+				case err != nil:
+					t.Errorf("cannot decode event %s as JSON: %v", line, err)
+				case e.Observer != "larry":
+					t.Errorf(`event %s has observer %q, want "larry"`, line, e.Observer)
+				case e.At.IsZero():
+					t.Errorf(`event %s has no timestamp, want a nonzero time in "at"`, line)
 				}
 				if e.Type != "gates_started" { // the first node may still report its gates
 					got = append(got, strings.TrimSpace(e.Type+" "+e.Node+" "+e.Plate))

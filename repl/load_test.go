@@ -44,7 +44,7 @@ func TestSaveAndLoad(t *testing.T) {
 				}
 				mustRun := func(node *terminal, line string) {
 					if err := run(node, line); err != nil {
-						t.Errorf("%s: %v", line, err)
+						t.Errorf("running %q on %s: unexpected error: %v", line, node.node.Name(), err)
 					}
 				}
 				var loading sync.WaitGroup
@@ -136,7 +136,7 @@ func TestLoadNormalizesPlates(t *testing.T) {
 			out := new(strings.Builder)
 			s := &Shell{Session: larry.Engine, Name: "larry", Out: out, Remarks: out}
 			if err := s.Exec(t.Context(), "load "+file); err != nil {
-				t.Errorf("%q: %v", plates, err)
+				t.Errorf("loading a file with plates %+q: unexpected error: %v", plates, err)
 			}
 			return out.String()
 		}

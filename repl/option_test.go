@@ -16,8 +16,13 @@ func TestCommandsRefuseUnknownOptions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err = c.checkArguments(w); lot.CodeOf(err) != lot.Usage || !strings.HasPrefix(err.Error(), `"`+c.Name+`" has no option `+w.Args[0]+"; ") {
-				t.Errorf("%s %s: %v", c.Name, option, err)
+			err = c.checkArguments(w)
+			if lot.CodeOf(err) != lot.Usage {
+				t.Errorf("passing %s to %q: got error %v, want code %q", option, c.Name, err, lot.Usage)
+				continue
+			}
+			if want := `"` + c.Name + `" has no option ` + w.Args[0] + "; "; !strings.HasPrefix(err.Error(), want) {
+				t.Errorf("passing %s to %q: got error %#q, want prefix %#q", option, c.Name, err, want)
 			}
 		}
 	}

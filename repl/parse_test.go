@@ -39,7 +39,7 @@ func TestParse(t *testing.T) {
 	} {
 		w, err := parse(line)
 		if err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("parse(%#q): got error %v, want %q", line, err, want)
 			continue
 		}
 		var got []string

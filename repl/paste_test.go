@@ -66,7 +66,7 @@ func TestParseAcceptsPastedLines(t *testing.T) {
 	const one = "only one command is allowed per line; put the part after the semicolon on its own line"
 	for _, line := range []string{"read; spaces", "read ; spaces;", `track_entry "A 1" 1; read`, "track_exit “A 1”; Track-Exit B"} {
 		if _, err := parse(line); err == nil || err.Error() != one {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("parse(%#q): got error %v, want %q", line, err, one)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestExecIgnoresAPastedPrompt(t *testing.T) {
 	s.Name = "larry"
 	for _, line := range []string{"larry> read", "  larry>\u00a0spaces", "larry>", "larry> # nothing", "larry> larry> faults", "gary> status"} {
 		if err := s.Exec(t.Context(), line); err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("Exec(%q): unexpected error: %v", line, err)
 		}
 	}
 	if got := strings.Join(s.echo.lines, "|"); got != "read|spaces|faults|status" {
@@ -165,8 +165,11 @@ func TestRunReadsAllCommonTextFiles(t *testing.T) {
 		} {
 			s := newTestShell(Options{})
 			err := s.Run(t.Context(), "f", r)
-			if got := strings.Join(s.echo.lines, "|"); err == nil || err.Error() != "f:3: no gates" || got != "read \u00dc|spaces|gates" {
-				t.Errorf("%s: %q, %v", name, got, err)
+			if want := "f:3: no gates"; err == nil || err.Error() != want {
+				t.Errorf("%s: Run from a %T: got error %v, want %q", name, r, err, want)
+			}
+			if got, want := strings.Join(s.echo.lines, "|"), "read \u00dc|spaces|gates"; got != want {
+				t.Errorf("%s: Run from a %T sent %q to the session, want %q", name, r, got, want)
 			}
 		}
 	}
@@ -196,7 +199,7 @@ func TestRunRefusesOtherEncodings(t *testing.T) {
 func TestExecRunsEachLine(t *testing.T) {
 	s := newTestShell(Options{})
 	if err := s.Exec(t.Context(), "read\n  spaces\r\n\n# x\ngates\rstatus"); err == nil || err.Error() != "no gates" {
-		t.Errorf("%v", err)
+		t.Errorf(`Exec of several lines, of which "gates" fails: got error %v, want "no gates"`, err)
 	}
 	if got := strings.Join(s.echo.lines, "|"); got != "read|  spaces|gates" {
 		t.Errorf("%q was handed on", got)

@@ -151,7 +151,7 @@ func TestKillNode(t *testing.T) {
 		for _, line := range []string{"kill-node", "kill_node larry"} {
 			out, _, err := larry.exec(line)
 			if out != "ok   larry dies\n" || !errors.Is(err, ErrDie) {
-				t.Errorf("%s: %q, %v", line, out, err)
+				t.Errorf(`running %q on larry: got %q, %v; want "ok   larry dies\n", ErrDie`, line, out, err)
 			}
 		}
 		checkEqual(t, "kill-node", larry.mustExec("kill-node gary"), "ok   gary was killed\n")
@@ -167,9 +167,13 @@ func TestCancelledCommandsFailWithTheReason(t *testing.T) {
 		defer cancel()
 		var out strings.Builder
 		err := larry.Exec(ctx, Parse("await members 9"), larry.opt, &out, &out)
-		if err == nil || err.Error() != "interrupted" || out.Len() > 0 {
-			t.Errorf("%v, %q", err, out.String())
+		if err == nil || err.Error() != "interrupted" {
+			t.Errorf(`await with a context that expires: got error %v, want "interrupted"`, err)
 		}
+		if out.Len() > 0 {
+			t.Errorf("await with a context that expires printed %q, want no output", out.String())
+		}
+
 		leaving, leave := context.WithCancelCause(t.Context())
 		time.AfterFunc(100*time.Millisecond, func() { leave(ErrLeaving) })
 		err = larry.Exec(leaving, Parse("await members 9"), larry.opt, &out, &out)

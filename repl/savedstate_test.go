@@ -31,7 +31,7 @@ func TestLotStaysSaved(t *testing.T) {
 			{"track_exit ONE\nload first\ngate 1 move ann", true},
 		} {
 			if err := s.Exec(t.Context(), step.lines); err != nil {
-				t.Fatalf("%q: %v", step.lines, err)
+				t.Fatalf("Exec(%q): unexpected error: %v", step.lines, err)
 			}
 			if got := ann.IsSaved(ann.node.Read()); got != step.isSaved {
 				t.Errorf("after %q, IsSaved = %v", step.lines, got)

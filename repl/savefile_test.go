@@ -60,8 +60,16 @@ func TestSaveKeepsPermissionsAndLinks(t *testing.T) {
 		}
 	}
 	for path, want := range map[string]fs.FileMode{file: 0o600, shared: 0o640} {
-		if info, err := os.Stat(path); err != nil || info.Mode() != want || info.Size() == 0 {
-			t.Errorf("%s: %v, %v", path, info, err)
+		info, err := os.Stat(path)
+		if err != nil {
+			t.Errorf("cannot stat the saved lot: %v", err)
+			continue
+		}
+		if info.Mode() != want {
+			t.Errorf("after saving, %s has mode %v, want %v", path, info.Mode(), want)
+		}
+		if info.Size() == 0 {
+			t.Errorf("after saving, %s is empty, want it to contain the lot", path)
 		}
 	}
 	if target, err := os.Readlink(link); target != shared {
@@ -140,8 +148,24 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		saved, err := lotfile.Read("x", f)
 		f.Close()
 		got := mapSlice(saved.Vehicles, func(v lot.Vehicle) string { return string(v.Plate) })
-		if err != nil || !slices.Equal(got, want) || saved.Spaces != 33 || saved.Gates != 11 || saved.Ledger != "raft" || s.SavedDigest != fmt.Sprint(want) {
-			t.Errorf("step %d: the file has %+v, %v, want the plates %v; the saved digest is %s", i, saved, err, want, s.SavedDigest)
+		if err != nil {
+			t.Errorf("step %d: cannot read back the saved lot: %v", i, err)
+		} else {
+			if !slices.Equal(got, want) {
+				t.Errorf("step %d: saved lot has plates %q, want %q", i, got, want)
+			}
+			if saved.Spaces != 33 {
+				t.Errorf("step %d: saved lot has %d spaces, want 33", i, saved.Spaces)
+			}
+			if saved.Gates != 11 {
+				t.Errorf("step %d: saved lot has %d gates, want 11", i, saved.Gates)
+			}
+			if saved.Ledger != "raft" {
+				t.Errorf(`step %d: saved lot has ledger %q, want "raft"`, i, saved.Ledger)
+			}
+		}
+		if wantDigest := fmt.Sprint(want); s.SavedDigest != wantDigest {
+			t.Errorf("step %d: after save, SavedDigest = %q, want %q", i, s.SavedDigest, wantDigest)
 		}
 		if files, err := os.ReadDir(dir); err != nil || len(files) != 1+backups {
 			t.Errorf("step %d: the directory has %v, %v", i, files, err)

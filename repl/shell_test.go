@@ -70,7 +70,7 @@ func TestShellSendsCommandsToItsSession(t *testing.T) {
 	s := newTestShell(Options{Format: Table})
 	for _, line := range []string{`read`, `track_entry "A  B" 1 # so`, ` spaces `, ``, `# nothing`} {
 		if err := s.Exec(t.Context(), line); err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("Exec(%q): unexpected error: %v", line, err)
 		}
 	}
 	checkEqual(t, "what was handed on", strings.Join(s.echo.lines, "|"), "read|track_entry \"A  B\" 1 # so| spaces ")
@@ -219,7 +219,7 @@ func TestAnswersOfTerminalCommands(t *testing.T) {
 		s.History = func() []string { return []string{"read", `gate 1 enter "A"`} }
 		for _, line := range []string{"events off", "events on", "time off", "history", "clear"} {
 			if err := s.Exec(t.Context(), line); err != nil {
-				t.Errorf("%s: %v", line, err)
+				t.Errorf("Exec(%q) with format %v and width %d: unexpected error: %v", line, opt.Format, opt.Width, err)
 			}
 		}
 		want := "ok   events off\nok   events on\nok   time off\n    1  read\n    2  gate 1 enter \"A\"\n"
@@ -237,7 +237,7 @@ func TestAnswersOfTerminalCommands(t *testing.T) {
 	s := newTestShell(Options{Format: JSON}) // without events and history
 	for _, line := range []string{"events off", "history"} {
 		if err := s.Exec(t.Context(), line); err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("Exec(%q) on a shell without Events or History: unexpected error: %v", line, err)
 		}
 	}
 	checkEqual(t, "answers", s.out.String(), "{\"ok\":true}\n{\"ok\":true,\"lines\":[]}\n")
@@ -316,8 +316,11 @@ func TestSetAck(t *testing.T) {
 		t.Error("set ack was handed on")
 	}
 	for line, code := range map[string]lot.Code{"set ack x": lot.Usage, "set ack -1": lot.Range, "set ack 32": lot.Range, "set ack": lot.Usage} {
-		if err := run(line); lot.CodeOf(err) != code || *s.echo.opt.Ack != 0 {
-			t.Errorf("%s: %v", line, err)
+		switch err := run(line); {
+		case lot.CodeOf(err) != code:
+			t.Errorf("running %q: got error %v, want code %q", line, err, code)
+		case *s.echo.opt.Ack != 0:
+			t.Errorf("after %q was refused, the session's Ack is %d, want it to stay 0", line, *s.echo.opt.Ack)
 		}
 	}
 }

@@ -33,8 +33,12 @@ func TestTimeLimit(t *testing.T) {
 
 func TestCheckNodeFlags(t *testing.T) {
 	for flag, isValid := range map[string]bool{"--sname": false, "--sname=larry": false, "--snames": true, "--spaces": true} {
-		if err := CheckNodeFlags([]string{"--ledger", "raft", flag}); (err == nil) != isValid {
-			t.Errorf("%s: %v", flag, err)
+		flags := []string{"--ledger", "raft", flag}
+		switch err := CheckNodeFlags(flags); {
+		case isValid && err != nil:
+			t.Errorf("CheckNodeFlags(%q) = %v, want nil", flags, err)
+		case !isValid && err == nil:
+			t.Errorf("CheckNodeFlags(%q) = nil, want an error", flags)
 		}
 	}
 }

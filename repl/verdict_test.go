@@ -95,11 +95,26 @@ func TestVerdict(t *testing.T) {
 		}
 		var doc verdictJSON
 		out := harry.json().mustExec("verdict")
-		if err := json.Unmarshal([]byte(out), &doc); err != nil || strings.Contains(out, "null") {
-			t.Fatalf("%v: %s", err, out)
+		if err := json.Unmarshal([]byte(out), &doc); err != nil {
+			t.Fatalf("cannot decode the verdict as JSON: %v\n%s", err, out)
 		}
-		if !doc.OK || doc.Code != "" || doc.Outcome != "kept" || len(doc.Checks) != 6 || len(doc.Dead) != 0 {
-			t.Errorf("the document is %s", out)
+		if strings.Contains(out, "null") {
+			t.Fatalf("JSON verdict contains null, want every field to have a value:\n%s", out)
+		}
+		if !doc.OK {
+			t.Errorf("JSON verdict after a healed partition has ok = false, want true:\n%s", out)
+		}
+		if doc.Code != "" {
+			t.Errorf("JSON verdict after a healed partition has code %q, want none", doc.Code)
+		}
+		if doc.Outcome != "kept" {
+			t.Errorf(`JSON verdict after a healed partition has outcome %q, want "kept"`, doc.Outcome)
+		}
+		if len(doc.Checks) != 6 {
+			t.Errorf("JSON verdict after a healed partition has %d checks, want 6:\n%s", len(doc.Checks), out)
+		}
+		if len(doc.Dead) != 0 {
+			t.Errorf("JSON verdict after a healed partition lists dead nodes %q, want none", doc.Dead)
 		}
 		if strings.Count(out, " came in") != strings.Count(details, " came in") {
 			t.Errorf("the document lacks events:\n%s\n%s", out, details)
@@ -184,11 +199,32 @@ func TestVerdictFailsAfterALostChange(t *testing.T) {
 		if d := json.NewDecoder(strings.NewReader(out)); d.Decode(&doc) != nil || d.More() {
 			t.Fatalf("not one document: %s", out)
 		}
-		if doc.OK || doc.Code != "broken" || doc.Outcome != "broken" || !errors.Is(err, lot.Broken) || lot.CodeOf(err) != lot.Broken || remarks != "" {
-			t.Errorf("%v, %q, %s", err, remarks, out)
+		if doc.OK {
+			t.Errorf("JSON verdict after a lost change has ok = true, want false:\n%s", out)
 		}
-		if out, _, err := larry.exec("verdict --details"); err == nil || !strings.Contains(out, "   lost, broken: zed acknowledged track_entry GONE when 2 other nodes had the change, but no node has it now\n") {
-			t.Errorf("%v, %s", err, out)
+		if doc.Code != "broken" {
+			t.Errorf(`JSON verdict after a lost change has code %q, want "broken"`, doc.Code)
+		}
+		if doc.Outcome != "broken" {
+			t.Errorf(`JSON verdict after a lost change has outcome %q, want "broken"`, doc.Outcome)
+		}
+		if !errors.Is(err, lot.Broken) {
+			t.Errorf("verdict after a lost change: got error %v, want it to match lot.Broken", err)
+		}
+		if code := lot.CodeOf(err); code != lot.Broken {
+			t.Errorf("verdict after a lost change: CodeOf(%v) = %q, want %q", err, code, lot.Broken)
+		}
+		if remarks != "" {
+			t.Errorf("verdict after a lost change: got remarks %q, want none", remarks)
+		}
+
+		out, _, err = larry.exec("verdict --details")
+		if err == nil {
+			t.Errorf("verdict --details after a lost change succeeded, want an error; output:\n%s", out)
+		}
+		const want = "   lost, broken: zed acknowledged track_entry GONE when 2 other nodes had the change, but no node has it now\n"
+		if !strings.Contains(out, want) {
+			t.Errorf("output of verdict --details does not contain %q; error: %v; output:\n%s", want, err, out)
 		}
 	})
 }

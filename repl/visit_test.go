@@ -28,7 +28,7 @@ func TestPromptOfAnotherNodeRunsTheCommandThere(t *testing.T) {
 	s, gary, disconnected := newVisitor()
 	for _, line := range []string{"gary> read", "spaces", "larry> status", "gary> kill-node", "gary> # nothing", "faults"} {
 		if err := s.Exec(t.Context(), line); err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("Exec(%q): unexpected error: %v", line, err)
 		}
 	}
 	checkEqual(t, "larry ran", strings.Join(s.echo.lines, "|"), "spaces|status|faults")
@@ -52,11 +52,20 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	s, gary, disconnected := newVisitor()
 	for _, line := range []string{"gary>", "read", "larry>", "spaces", "gary> ", "status", "gary>"} {
 		if err := s.Exec(t.Context(), line); err != nil {
-			t.Errorf("%s: %v", line, err)
+			t.Errorf("Exec(%q): unexpected error: %v", line, err)
 		}
 	}
-	if err := s.Exec(t.Context(), "quit"); !errors.Is(err, ErrQuit) || s.Name != "gary" || !s.Return() || s.Name != "larry" || s.Return() {
-		t.Errorf("after quit the prompt is on %s: %v", s.Name, err)
+	switch err := s.Exec(t.Context(), "quit"); {
+	case !errors.Is(err, ErrQuit):
+		t.Errorf("quit while visiting gary: got error %v, want ErrQuit", err)
+	case s.Name != "gary":
+		t.Errorf("after quit, the prompt is on %s, want it to stay on gary until Return", s.Name)
+	case !s.Return():
+		t.Error("Return() while visiting gary = false, want true")
+	case s.Name != "larry":
+		t.Errorf("after Return, the prompt is on %s, want larry", s.Name)
+	case s.Return():
+		t.Error("Return() when already back on larry = true, want false")
 	}
 	_ = s.Exec(t.Context(), "faults")
 	checkEqual(t, "larry ran", strings.Join(s.echo.lines, "|"), "spaces|faults")

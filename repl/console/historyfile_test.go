@@ -84,8 +84,12 @@ func TestHistoryEncodings(t *testing.T) {
 			if got := strings.ReplaceAll(strings.TrimSuffix(string(text), "\n"), "\n", "|"); got != tt.kept || err != nil {
 				t.Errorf("kept: %.200q, %v, want %.200q", got, err, tt.kept)
 			}
-			if info, err := os.Stat(h.path); err != nil || info.Mode() != 0o600 {
-				t.Errorf("%v, %v", info.Mode(), err)
+			info, err := os.Stat(h.path)
+			if err != nil {
+				t.Fatalf("cannot stat the history file after adding a line: %v", err)
+			}
+			if got, want := info.Mode(), os.FileMode(0o600); got != want {
+				t.Errorf("after adding a line, the history file has mode %v, want %v", got, want)
 			}
 		})
 	}
@@ -136,7 +140,7 @@ func TestHistoryBehindSymlink(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text, err := os.ReadFile(elsewhere); string(text) != "gates\nread\n" {
-		t.Errorf("%q, %v", text, err)
+		t.Errorf(`reading the symlink's target after adding "read": got %q, %v; want "gates\nread\n"`, text, err)
 	}
 	if info, err := os.Lstat(path); err != nil || info.Mode()&os.ModeSymlink == 0 {
 		t.Errorf("the link is %v, %v", info, err)

@@ -127,7 +127,7 @@ func TestContextEndsLookUps(t *testing.T) {
 		cancel()
 		s := settings.Settings{Bind: "127.0.0.1", Seeds: silentSeeds{}}
 		if got, err := listenAddress(ctx, s, testDirectory(t.TempDir(), discover.ID{})); err != nil || got.String() != "127.0.0.1" {
-			t.Errorf("%s, %v", got, err)
+			t.Errorf("listenAddress with a cancelled context = %s, %v; want 127.0.0.1, nil", got, err)
 		}
 	})
 }

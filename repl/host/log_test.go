@@ -69,8 +69,18 @@ func TestLostLinesAreReportedAsJSON(t *testing.T) {
 	s := settings.Settings{Name: "larry", Cluster: "parking", LogFormat: settings.LogJSON, Level: slog.LevelError}
 	var r map[string]any
 	text := string((&logBuffer{settings: &s, dropped: 3}).droppedLinesReport())
-	if json.Unmarshal([]byte(text), &r) != nil || !strings.HasSuffix(text, "}\n") ||
-		r["time"] == nil || r["node"] != "larry" || r["cluster"] != "parking" || r["lines"] != 3.0 {
-		t.Errorf("the line is %q", text)
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
+		t.Fatalf("cannot decode the dropped-lines report %q as JSON: %v", text, err)
+	}
+	if want := "}\n"; !strings.HasSuffix(text, want) {
+		t.Errorf("dropped-lines report is %q, want suffix %q", text, want)
+	}
+	if r["time"] == nil {
+		t.Errorf(`dropped-lines report is %q, want it to include "time"`, text)
+	}
+	for field, want := range map[string]any{"node": "larry", "cluster": "parking", "lines": 3.0} {
+		if got := r[field]; got != want {
+			t.Errorf("dropped-lines report has %s = %#v, want %#v:\n%s", field, got, want, text)
+		}
 	}
 }

@@ -70,7 +70,7 @@ func TestConfigurationFiles(t *testing.T) {
 	} {
 		got, err := settingsIn(t, text)
 		if err != nil {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("loading a configuration file containing %q: unexpected error: %v", text, err)
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%q sets %v, want %v", text, got, want)

@@ -68,9 +68,22 @@ func TestSavedLot(t *testing.T) {
 			text = strings.TrimSuffix(exampleLot, old)
 		}
 		_, err := Read("x", strings.NewReader(text))
-		if err == nil || !strings.HasPrefix(err.Error(), `"x" `) || !strings.Contains(err.Error(), c.want) ||
-			strings.Contains(err.Error(), "\n") || !strings.HasSuffix(err.Error(), "; nothing was loaded") {
-			t.Errorf("with %s for %s: %v, want %q", c.replacement, old, err, c.want)
+		if err == nil {
+			t.Errorf("Read with %#q replaced by %#q succeeded, want an error containing %#q", old, c.replacement, c.want)
+			continue
+		}
+		got := err.Error()
+		if want := `"x" `; !strings.HasPrefix(got, want) {
+			t.Errorf("Read with %#q replaced by %#q: got error %#q, want prefix %#q", old, c.replacement, got, want)
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("Read with %#q replaced by %#q: got error %#q, want it to contain %#q", old, c.replacement, got, c.want)
+		}
+		if strings.Contains(got, "\n") {
+			t.Errorf("Read with %#q replaced by %#q: got error %#q, want a single line", old, c.replacement, got)
+		}
+		if want := "; nothing was loaded"; !strings.HasSuffix(got, want) {
+			t.Errorf("Read with %#q replaced by %#q: got error %#q, want suffix %#q", old, c.replacement, got, want)
 		}
 	}
 }
