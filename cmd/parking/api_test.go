@@ -53,7 +53,7 @@ func TestProgramsForReleases(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, b := range breaks(parseListing(string(text)), present) {
-			t.Errorf("%s: %s", file, b)
+			t.Errorf("the API is no longer compatible with the release in %s: %s", file, b)
 		}
 	}
 }

@@ -109,12 +109,12 @@ func TestBenchCommandsInDocs(t *testing.T) {
 		for _, m := range command.FindAllStringSubmatch(string(text), -1) {
 			words, err := shellquote.Split(m[1])
 			if err != nil {
-				t.Fatalf("%s: %s: %v", page, m[1], err)
+				t.Fatalf("%s: splitting %q into shell words: %v", page, m[1], err)
 			}
 			b, flags := new(benchmark), pflag.NewFlagSet("bench", pflag.ContinueOnError)
 			b.addFlags(flags)
 			if err := flags.Parse(words[2:]); err != nil {
-				t.Errorf("%s: %s: %v", page, m[1], err)
+				t.Errorf("%s: parsing the flags of %q: %v", page, m[1], err)
 				continue
 			}
 			err = b.configure(flags, flags.Args())
@@ -122,7 +122,7 @@ func TestBenchCommandsInDocs(t *testing.T) {
 				err = b.Validate()
 			}
 			if err != nil {
-				t.Errorf("%s: %s: %v", page, m[1], err)
+				t.Errorf("%s: validating %q: got %v, want a valid benchmark", page, m[1], err)
 			}
 			seen++
 		}

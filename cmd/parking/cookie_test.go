@@ -213,8 +213,11 @@ func fingerprintIn(t *testing.T, answer string) string {
 		Fingerprint string
 		Accepted    []string
 	}
-	if err := json.Unmarshal([]byte(answer), &c); err != nil || len(c.Accepted) != 1 {
-		t.Fatalf("%s: %v", answer, err)
+	if err := json.Unmarshal([]byte(answer), &c); err != nil {
+		t.Fatalf("decoding the output of the cookie command: %v\n%s", err, answer)
+	}
+	if len(c.Accepted) != 1 {
+		t.Fatalf("the cookie command lists %d accepted cookies, want 1:\n%s", len(c.Accepted), answer)
 	}
 	return c.Fingerprint
 }

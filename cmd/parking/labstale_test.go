@@ -55,7 +55,7 @@ func TestLabAfterGoRun(t *testing.T) {
 	}
 	program := filepath.Join(h.dir, "parking")
 	if out, err := exec.Command("cp", installed, program).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("copying %s to %s: %v\n%s", installed, program, err, out)
 	}
 	// testscript strips the directory from os.Args[0], so PATH must not lead to another copy of the program.
 	for _, tool := range []string{"tmux", "stty", "sleep"} {

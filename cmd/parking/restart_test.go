@@ -90,7 +90,7 @@ func (h *testHost) runPasted(line string) string {
 	}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		h.t.Errorf("%s: %v\n%s", line, err, out)
+		h.t.Errorf("running %q in a fresh shell: got %v, want success; output:\n%s", line, err, out)
 	}
 	return string(out)
 }

@@ -143,7 +143,7 @@ func (h *testHost) recordVehicles(ctx context.Context, name string, acked *plate
 				break
 			}
 			if lot.CodeOf(err) == lot.Full {
-				h.t.Errorf("%s: %v", line, err)
+				h.t.Errorf("running %q on %s: got %v, want the lot to have room for the whole test", line, name, err)
 			}
 		}
 		c.Close()

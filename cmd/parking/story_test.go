@@ -21,7 +21,7 @@ func TestStoryWarnsOfTiming(t *testing.T) {
 		cmd.Env = h.env
 		out, err := cmd.CombinedOutput()
 		if err != nil {
-			t.Fatalf("%v: %s", err, out)
+			t.Fatalf("saving the story with \"parking story\": %v\n%s", err, out)
 		}
 		return string(out)
 	}
@@ -38,7 +38,12 @@ func TestStoryWarnsOfTiming(t *testing.T) {
 		t.Fatalf("the warning is %q; %v\n%s", warning, err, text)
 	}
 	number, _ := strconv.Atoi(m[1])
-	if lines := strings.Split(string(text), "\n"); !strings.HasPrefix(lines[number-1], "# Timing") || lines[number] != `? gary> track_entry "ONE" 2` {
-		t.Errorf("%s%s", warning, text)
+	lines := strings.Split(string(text), "\n")
+	const command = `? gary> track_entry "ONE" 2`
+	switch {
+	case !strings.HasPrefix(lines[number-1], "# Timing"):
+		t.Errorf("the warning points to line %d, which is %q, want the \"# Timing\" comment:\n%s%s", number, lines[number-1], warning, text)
+	case lines[number] != command:
+		t.Errorf("the line after the \"# Timing\" comment is %q, want %q:\n%s%s", lines[number], command, warning, text)
 	}
 }

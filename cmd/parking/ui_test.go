@@ -241,7 +241,7 @@ func TestPageOutlivesItsNode(t *testing.T) {
 		}
 		defer r.Body.Close()
 		if err := json.NewDecoder(r.Body).Decode(&info); err != nil {
-			t.Fatalf("%s: %v", r.Status, err)
+			t.Fatalf("decoding the response to GET /info (status %s) as JSON: %v", r.Status, err)
 		}
 	}
 	read()

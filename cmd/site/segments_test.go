@@ -7,7 +7,7 @@ func TestMergeDataSegments(t *testing.T) {
 	const split = "\x0b\x0e\x02" + "\x00\x41\x05\x0b\x01c" + "\x00\x41\x01\x0b\x02ab"
 	const merged = "\x0b\x0c\x01" + "\x00\x41\x00\x0b\x06\x00ab\x00\x00c"
 	if got, err := mergeDataSegments([]byte(before + split + after)); err != nil || string(got) != before+merged+after {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("merging two data segments: got %q, %v; want %q, nil", got, err, before+merged+after)
 	}
 	for name, section := range map[string]string{"no data": "", "a passive segment": "\x0b\x04\x01\x01\x01a", "a short segment": split[:9]} {
 		if _, err := mergeDataSegments([]byte(before + section)); err == nil {
