@@ -90,7 +90,7 @@ func (r release) objects(t *testing.T) []runtime.Object {
 		for _, doc := range documents(t, texts[path]) {
 			object, _, err := strict.Decode(doc, nil, nil)
 			if err != nil {
-				t.Fatalf("%s: %v\n%s", path, err, doc)
+				t.Fatalf("decoding an object rendered from %s in strict mode: %v\n%s", path, err, doc)
 			}
 			all = append(all, object)
 		}

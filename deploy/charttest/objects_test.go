@@ -206,7 +206,7 @@ func TestPodsAreRestricted(t *testing.T) {
 		for _, pod := range pods(t, objects) {
 			for _, r := range evaluator.EvaluatePod(restricted, &pod.ObjectMeta, &pod.Spec) {
 				if !r.Allowed {
-					t.Errorf("%s: %s: %s", pod.Name, r.ForbiddenReason, r.ForbiddenDetail)
+					t.Errorf("pod %s violates the \"restricted\" Pod Security Standard: %s: %s", pod.Name, r.ForbiddenReason, r.ForbiddenDetail)
 				}
 			}
 			if token := pod.Spec.AutomountServiceAccountToken; token == nil || *token {

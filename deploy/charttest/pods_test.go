@@ -250,7 +250,7 @@ func (p *pod) exec(command string, flags ...string) string {
 	c.Env, c.Stderr, c.SysProcAttr = p.env, &stderr, p.user
 	out, err := c.Output()
 	if err != nil {
-		p.t.Fatalf("%s: %s: %v\n%s%s", p.ip, command, err, out, stderr.String())
+		p.t.Fatalf("running %q on the pod at %s: got %v, want success; output:\n%s%s", command, p.ip, err, out, stderr.String())
 	}
 	return string(out)
 }

@@ -95,7 +95,7 @@ func TestProgramAcceptsSettings(t *testing.T) {
 		}
 		settings, err := settingsOf(t, file)
 		if err != nil {
-			t.Fatalf("%v\n%s", err, text)
+			t.Fatalf("loading the ConfigMap's parking.yaml: got %v, want the program to accept it:\n%s", err, text)
 		}
 		said := make(map[string]any)
 		if err := sigsyaml.UnmarshalStrict([]byte(text), &said); err != nil {

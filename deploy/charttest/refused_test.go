@@ -81,7 +81,7 @@ func TestNullValues(t *testing.T) {
 			if _, err := r.render(); err == nil {
 				r.objects(t)
 			} else if refused++; !strings.Contains(err.Error(), "missing property '"+name+"'") {
-				t.Errorf("%s: %v", text, err)
+				t.Errorf("rendering with %q: got %v, want success or the schema error \"missing property '%s'\"", text, err, name)
 			}
 			if section, ok := value.(map[string]any); ok {
 				each(section, path+name+": {")
