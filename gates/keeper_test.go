@@ -145,7 +145,7 @@ func TestStopUnderLoad(t *testing.T) {
 				case err == nil:
 					done.Add(1)
 				case !errors.Is(err, ErrElsewhere) && !errors.Is(err, ErrBusy):
-					t.Errorf("%v", err)
+					t.Errorf("passing vehicle %d while the gate stops and starts: got %v, want nil, ErrElsewhere or ErrBusy", i, err)
 				}
 			})
 		}

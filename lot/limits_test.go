@@ -30,7 +30,7 @@ func TestNumbersOutOfRangeAreRefused(t *testing.T) {
 	} {
 		switch {
 		case tc.want == "" && tc.err != nil:
-			t.Errorf("%s: %v", tc.name, tc.err)
+			t.Errorf("checking the range of %s: got %v, want nil", tc.name, tc.err)
 		case tc.want != "" && (tc.err == nil || tc.err.Error() != tc.want || CodeOf(tc.err) != Range):
 			t.Errorf("%s: %v (%v), not %q", tc.name, tc.err, CodeOf(tc.err), tc.want)
 		}

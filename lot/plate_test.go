@@ -87,8 +87,17 @@ func FuzzParsePlate(f *testing.F) {
 			t.Fatalf("%q: valid is %v, but it parses as %q, %v", s, Plate(s).Valid(), p, err)
 		}
 		if err != nil {
-			if p != "" || CodeOf(err) != Usage || strings.ContainsAny(err.Error(), "\n\r\x1b") || len(err.Error()) > 100 {
-				t.Fatalf("%q, %q", p, err)
+			if p != "" {
+				t.Fatalf("ParsePlate(%q) returned %q with the error %q, want an empty plate", s, p, err)
+			}
+			if code := CodeOf(err); code != Usage {
+				t.Fatalf("ParsePlate(%q) failed with %q, which has code %q, want %q", s, err, code, Usage)
+			}
+			if strings.ContainsAny(err.Error(), "\n\r\x1b") {
+				t.Fatalf("ParsePlate(%q) failed with %q, want a message without line breaks or escape characters", s, err)
+			}
+			if n := len(err.Error()); n > 100 {
+				t.Fatalf("ParsePlate(%q) failed with %q, which is %d bytes long, want at most 100", s, err, n)
 			}
 			return
 		}

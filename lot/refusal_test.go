@@ -54,7 +54,7 @@ func TestCodesKeepTheirTexts(t *testing.T) {
 
 func TestErrorWithoutACodeCountsAsRefused(t *testing.T) {
 	if got := CodeOf(io.EOF); got != Refused {
-		t.Errorf("%s", got)
+		t.Errorf("CodeOf(io.EOF) = %q, want %q", got, Refused)
 	}
 	if got := CodeOf(fmt.Errorf("late: %w", Timeout)); got != Timeout {
 		t.Errorf("a bare code: %s", got)

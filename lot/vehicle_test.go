@@ -21,7 +21,7 @@ func TestSpaces(t *testing.T) {
 			t.Errorf("%+v: %d over, not %d", tc.spaces, got, tc.over)
 		}
 		if err := tc.spaces.CheckAdmit(); (err == nil) != tc.admits {
-			t.Errorf("%+v: %v", tc.spaces, err)
+			t.Errorf("%+v: CheckAdmit() = %v, want admitted = %v", tc.spaces, err, tc.admits)
 		}
 	}
 }

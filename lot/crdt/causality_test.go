@@ -173,6 +173,6 @@ func dotsOf(ms []Mutation) (dots []Dot) {
 
 func TestAbsentVehicleIsZero(t *testing.T) {
 	if v, ok := doc(curly).Vehicle("ABC"); ok || v.Plate != "" {
-		t.Errorf("%+v, %v", v, ok)
+		t.Errorf("looking up ABC in an empty document: got %+v, %v; want no plate and false", v, ok)
 	}
 }

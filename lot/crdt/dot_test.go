@@ -10,8 +10,19 @@ func TestReplicaString(t *testing.T) {
 	if got := (Replica{}).String(); got != "-" {
 		t.Error(got)
 	}
-	if r, err := DecodeReplica("curly", 0xabc); err != nil || r != d.Replica || r.Node() != "curly" || r.Incarnation() != 0xabc {
-		t.Errorf("%v, %v", r, err)
+
+	r, err := DecodeReplica("curly", 0xabc)
+	if err != nil {
+		t.Fatalf("DecodeReplica(curly, 0xabc) failed: %v", err)
+	}
+	if r != d.Replica {
+		t.Errorf("DecodeReplica(curly, 0xabc) = %v, want the same replica as NewReplica returns, %v", r, d.Replica)
+	}
+	if got := r.Node(); got != "curly" {
+		t.Errorf("the decoded replica's Node() = %q, want \"curly\"", got)
+	}
+	if got := r.Incarnation(); got != 0xabc {
+		t.Errorf("the decoded replica's Incarnation() = %#x, want 0xabc", got)
 	}
 }
 

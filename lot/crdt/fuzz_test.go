@@ -89,8 +89,11 @@ func FuzzVersion(f *testing.F) {
 		}
 		v, err := DecodeVersion(&w)
 		if err != nil {
-			if !isMalformed(err) || v.seqs != nil {
-				t.Fatalf("%v, %v", v, err)
+			if !isMalformed(err) {
+				t.Fatalf("DecodeVersion failed with %v, want ErrMalformed", err)
+			}
+			if v.seqs != nil {
+				t.Fatalf("DecodeVersion returned %v with the error %q, want the zero Version", v, err)
 			}
 			return
 		}

@@ -118,9 +118,14 @@ func TestSinceWithAForgedVersion(t *testing.T) {
 	b := docWith(larry, m)
 	mine := b.Enter(t0, "B", 1)
 	ahead := Version{seqs: map[Replica]spans.Set{curly: {{First: 1, Last: MaxSeq}}, moe: {{First: 1, Last: 3}, {First: MaxSeq, Last: MaxSeq}}}}
-	if delta, state := b.Since(ahead); state != nil || !slices.Equal(dotsOf(delta), []Dot{mine.Dot}) {
-		t.Errorf("%v, %v", dotsOf(delta), state != nil)
+	delta, state := b.Since(ahead)
+	if state != nil {
+		t.Error("Since(forged version) returned a full state, want a delta")
 	}
+	if got, want := dotsOf(delta), []Dot{mine.Dot}; !slices.Equal(got, want) {
+		t.Errorf("Since(forged version) returned the mutations %v, want %v", got, want)
+	}
+
 	// A state with a forged version must not hide mutations either.
 	b.JoinState(&State{Version: ahead, entries: newEntries()})
 	checkInvariants(t, b)

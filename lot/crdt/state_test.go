@@ -179,7 +179,7 @@ func TestCheckRefusesDotsThatTheReplicaNeverIssued(t *testing.T) {
 
 	for name, m := range map[string]Mutation{"its dot": forged, "beyond a gap": beyond} {
 		if err := a.Check(&m); !isMalformed(err) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("checking a mutation that the replica never issued (%s): got %v, want ErrMalformed", name, err)
 		}
 	}
 	for name, ms := range map[string][]Mutation{
@@ -222,7 +222,7 @@ func TestCheckAcceptsIssuedDotsInAnyOrder(t *testing.T) {
 	exit := docWith(moe, ms...).Exit(t0, "B", 1)
 	for _, m := range append(ms, exit) {
 		if err := a.Check(&m); err != nil {
-			t.Errorf("%v: %v", m.Dot, err)
+			t.Errorf("checking the genuine mutation %v: got %v, want nil", m.Dot, err)
 		}
 	}
 	for name, d := range map[string]*Document{

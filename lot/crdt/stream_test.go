@@ -205,7 +205,7 @@ func TestMalformedStatesAreRefused(t *testing.T) {
 		}
 		spoil(&p)
 		if err := new(Stager).Add(p.chunk()); !isMalformed(err) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("staging a malformed state (%s): got %v, want ErrMalformed", name, err)
 		}
 	}
 }
@@ -218,7 +218,7 @@ func TestDuplicateDotInAnotherChunkIsRefused(t *testing.T) {
 	}
 	for name, c := range map[string]*wire.StateChunk{"live": {Live: c.Live}, "held": {Held: c.Held}, "early": {Early: c.Early}} {
 		if err := st.Add(c); !isMalformed(err) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("staging a chunk that repeats the %s dots of an earlier one: got %v, want ErrMalformed", name, err)
 		}
 	}
 }

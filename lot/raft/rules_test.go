@@ -93,9 +93,16 @@ func TestBatchesKeepCommands(t *testing.T) {
 	next := 0
 	for number := uint64(1); next < len(all); number++ {
 		b, count := encodeBatch(7, number, all[next:])
-		if count == 0 || count > 1 && len(b)-len(all[next+count-1].Command) > maxBatchBytes || next+count < len(all) && len(b) < maxBatchBytes/2 {
-			t.Fatalf("batch %d has %d commands in %d bytes", number, count, len(b))
+		if count == 0 {
+			t.Fatalf("batch %d took none of the %d remaining commands, want at least one", number, len(all)-next)
 		}
+		if size := len(b) - len(all[next+count-1].Command); count > 1 && size > maxBatchBytes {
+			t.Fatalf("batch %d has %d bytes without the last of its %d commands, want at most %d", number, size, count, maxBatchBytes)
+		}
+		if left := len(all) - next - count; left > 0 && len(b) < maxBatchBytes/2 {
+			t.Fatalf("batch %d ends after %d bytes with %d commands still waiting, want at least %d bytes", number, len(b), left, maxBatchBytes/2)
+		}
+
 		proposer, gotNumber, commands := decodeBatch(b)
 		got := 0
 		for i, c := range commands {
@@ -309,8 +316,14 @@ func TestEachMemberGetsTurn(t *testing.T) {
 					winners = append(winners, id)
 				}
 			}
-			if len(winners) != 1 || order > 0 && winners[0] != leader || turn == 0 && winners[0] != first {
-				t.Fatalf("in turn %d, the members %x go first", turn, winners)
+			if len(winners) != 1 {
+				t.Fatalf("turn %d, claim order %d: members %x have priority, want exactly one", turn, order, winners)
+			}
+			if order > 0 && winners[0] != leader {
+				t.Fatalf("turn %d, claim order %d: member %x has priority, want %x as in the previous order", turn, order, winners[0], leader)
+			}
+			if turn == 0 && winners[0] != first {
+				t.Fatalf("turn 0, claim order %d: member %x has priority, want the lowest ID, %x", order, winners[0], first)
 			}
 			leader = winners[0]
 		}

@@ -107,7 +107,8 @@ func (w *world) fail(format string, args ...any) {
 	for _, p := range w.living() {
 		w.trace = append(w.trace, p.String())
 	}
-	w.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), strings.Join(w.trace[max(0, len(w.trace)-60):], "\n"))
+	tail := strings.Join(w.trace[max(0, len(w.trace)-60):], "\n")
+	w.t.Fatalf("%s\nend of the simulation's trace, followed by the state of each live process:\n%s", fmt.Sprintf(format, args...), tail)
 }
 
 func (w *world) logf(format string, args ...any) {
