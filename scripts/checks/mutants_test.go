@@ -32,12 +32,12 @@ func TestMutantsApply(t *testing.T) {
 			continue
 		}
 		if _, err := os.Stat(filepath.Join(repoRoot, string(h[2]))); err != nil {
-			t.Errorf("%s: %v", patch, err)
+			t.Errorf("%s: looking for the package %s from its \"tests:\" line: %v", patch, h[2], err)
 		}
 		cmd := exec.Command("git", "apply", "--check", "-C1", patch)
 		cmd.Dir = repoRoot
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v: %s", patch, err, out)
+			t.Errorf("%s no longer applies to the source: git apply --check: %v\n%s", patch, err, out)
 		}
 	}
 }

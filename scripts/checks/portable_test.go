@@ -76,7 +76,7 @@ esac`
 		home := writeFiles(t, files)
 		dir, err := copyLicences(t, "HOME="+home, "PATH="+filepath.Join(home, "bin")+":"+os.Getenv("PATH"))
 		if err != nil {
-			t.Errorf("%s: %v", system, err)
+			t.Errorf("running scripts/licences with Go installed from %s: got %v, want success", system, err)
 		}
 		for name, want := range map[string]string{"LICENSE": "licence", "PATENTS": "patents"} {
 			if text, err := os.ReadFile(filepath.Join(dir, "go", name)); string(text) != want {

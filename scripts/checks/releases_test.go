@@ -85,7 +85,7 @@ func TestArchive(t *testing.T) {
 	dir := t.TempDir()
 	exe := filepath.Join(dir, "program")
 	if out, err := exec.Command("go", "build", "-o", exe, "../tools/archive").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("building scripts/tools/archive: %v\n%s", err, out)
 	}
 	for _, name := range []string{"README.md", "CHANGELOG.md", "SECURITY.md", "docs", "scripts", "deploy"} {
 		source, _ := filepath.Abs(filepath.Join(repoRoot, name))
@@ -96,7 +96,7 @@ func TestArchive(t *testing.T) {
 	c := exec.Command(exe)
 	c.Dir = dir
 	if out, err := c.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("running scripts/tools/archive: %v\n%s", err, out)
 	}
 	root := filepath.Join(dir, "archive")
 	if first := readFile(t, root, "README.md"); !strings.HasPrefix(first, "# parking\n\n    ./parking demo\n") ||

@@ -167,7 +167,7 @@ func evaluate[T any](p *tab, expression string) T {
 	p.t.Helper()
 	v, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	if err != nil {
-		p.t.Fatalf("%s: %v", expression, err)
+		p.t.Fatalf("evaluating JavaScript in the tab: %v\n%s", err, expression)
 	}
 	return v
 }

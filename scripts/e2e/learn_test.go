@@ -77,8 +77,13 @@ func TestExercises(t *testing.T) {
 func wantSolved(t *testing.T, l session.Lesson) {
 	t.Helper()
 	learn := learnCommand(t, strconv.Itoa(l.Number), sessionFile(t, l.Answer))
-	if out, err := learn.CombinedOutput(); err != nil || !strings.Contains(string(out), "solves the exercise of") {
-		t.Errorf("%v\n%s", err, out)
+	out, err := learn.CombinedOutput()
+	const want = "solves the exercise of"
+	switch {
+	case err != nil:
+		t.Errorf("checking lesson %d's own answer: got %v, want success; output:\n%s", l.Number, err, out)
+	case !strings.Contains(string(out), want):
+		t.Errorf("checking lesson %d's own answer: output doesn't contain %q:\n%s", l.Number, want, out)
 	}
 }
 
@@ -185,8 +190,13 @@ func TestLessonContinues(t *testing.T) {
 	// Each line is a prediction or plays a step. The prompt behind the lesson reads the last lines, and ignores comments.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "You stopped at step 8. ") || !strings.Contains(string(out), "\nExercise\n") {
-		t.Fatalf("%v\n%s", err, out)
+	if err != nil {
+		t.Fatalf("resuming lesson 1: got %v, want success; output:\n%s", err, out)
+	}
+	for _, want := range []string{"You stopped at step 8. ", "\nExercise\n"} {
+		if !strings.Contains(string(out), want) {
+			t.Fatalf("resuming lesson 1: output doesn't contain %q:\n%s", want, out)
+		}
 	}
 	if !strings.Contains(string(out), "\nYour prediction was: # an error\n\nResult. gary prints no error") {
 		t.Errorf("the lesson does not show the prediction with its result:\n%s", out)
@@ -194,8 +204,11 @@ func TestLessonContinues(t *testing.T) {
 	list := learnCommand(t)
 	list.Env = first.Env
 	out, err = list.Output()
-	if err != nil || !strings.Contains(string(out), "converge   done\n") {
-		t.Errorf("%v\n%s", err, out)
+	if err != nil {
+		t.Fatalf("listing the lessons: got %v, want success; output:\n%s", err, out)
+	}
+	if want := "converge   done\n"; !strings.Contains(string(out), want) {
+		t.Errorf("listing the lessons after finishing lesson 1: output doesn't contain %q:\n%s", want, out)
 	}
 }
 
@@ -206,9 +219,16 @@ func TestWrongAnswerToExercise(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := learnCommand(t, "1", file).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "does not solve the exercise yet: the vehicle ABC 123 must enter and then leave") ||
-		!strings.Contains(string(out), " learn 1 --answer\n") {
-		t.Errorf("%v\n%s", err, out)
+	if err == nil {
+		t.Errorf("checking a wrong answer to lesson 1 succeeded, want a failure; output:\n%s", out)
+	}
+	for _, want := range []string{
+		"does not solve the exercise yet: the vehicle ABC 123 must enter and then leave",
+		" learn 1 --answer\n",
+	} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("checking a wrong answer to lesson 1 (error: %v): output doesn't contain %q:\n%s", err, want, out)
+		}
 	}
 }
 
@@ -218,9 +238,14 @@ func TestExerciseWithoutSource(t *testing.T) {
 	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))
 	learn.Dir = t.TempDir()
 	const want = "parking: cannot check the exercise for lesson 3: planting a bug requires "
-	if out, err := learn.CombinedOutput(); err == nil || !strings.HasPrefix(string(out), want) {
-		t.Errorf("%v\n%s", err, out)
+	out, err := learn.CombinedOutput()
+	if err == nil {
+		t.Errorf("checking an answer to lesson 3 without the source succeeded, want a failure; output:\n%s", out)
 	}
+	if !strings.HasPrefix(string(out), want) {
+		t.Errorf("checking an answer to lesson 3 without the source (error: %v): output doesn't start with %q:\n%s", err, want, out)
+	}
+
 	for _, l := range session.Lessons() {
 		bug := exercise.Of(l.Number).Bug
 		if strings.HasPrefix(l.Task, "\nThis exercise needs Go and a clone") != (bug != "") || !strings.Contains(l.Task, bug) {

@@ -38,7 +38,7 @@ func (v *nodeView) ask(line string, answer any) error {
 func (v *nodeView) mustRun(line string) {
 	v.t.Helper()
 	if err := v.ask(line, nil); err != nil {
-		v.t.Fatalf("%s> %s: %v", v.name, line, err)
+		v.t.Fatalf("running %q on %s: got %v, want success", line, v.name, err)
 	}
 }
 
@@ -57,7 +57,7 @@ func (v *nodeView) outcome(line string) string {
 func (v *nodeView) get(line string, answer any) {
 	v.t.Helper()
 	if err := v.ask(line, answer); err != nil {
-		v.t.Errorf("%s> %s: %v", v.name, line, err)
+		v.t.Errorf("running %q on %s: got %v, want a JSON answer", line, v.name, err)
 	}
 }
 

@@ -44,7 +44,7 @@ func (n *pageNode) mustRun(line string) {
 				continue
 			}
 		}
-		n.t.Fatalf("%s> %s: %s", n.Name, line, outcome)
+		n.t.Fatalf("running %q on %s: got error code %q, want success", line, n.Name, outcome)
 	}
 }
 
@@ -61,7 +61,8 @@ func (n *pageNode) mustReach(line string) {
 			return
 		}
 		if time.Now().After(end) {
-			n.t.Fatalf("%s> %s: %v %s", n.Name, line, err, warnings.String())
+			n.t.Fatalf("running %q on %s: still got error %v and warnings %q after retrying for %v, want neither",
+				line, n.Name, err, warnings.String(), testkit.Patience)
 		}
 		n.t.Logf("%s> %s: %v %s", n.Name, line, err, warnings.String())
 	}

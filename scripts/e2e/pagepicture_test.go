@@ -36,7 +36,7 @@ func TestManualShowsPage(t *testing.T) {
 		file := "page-" + theme + ".png"
 		img, err := png.Decode(strings.NewReader(readRepoFile(t, "docs/"+file)))
 		if err != nil {
-			t.Fatalf("%s: %v", file, err)
+			t.Fatalf("decoding docs/%s as a PNG: %v", file, err)
 		}
 		sizes = append(sizes, img.Bounds().Size())
 		if !strings.Contains(manual, `"`+file+`"`) {

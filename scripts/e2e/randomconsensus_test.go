@@ -196,7 +196,7 @@ func mustExec(t *testing.T, ctx context.Context, n *process.Node, line string) s
 	t.Helper()
 	var answer strings.Builder
 	if err := n.Client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.Table}, &answer, io.Discard); err != nil {
-		t.Fatalf("%s> %s: %v\n%s", n.Name, line, err, answer.String())
+		t.Fatalf("running %q on %s: got %v, want success; output:\n%s", line, n.Name, err, answer.String())
 	}
 	return answer.String()
 }

@@ -88,7 +88,7 @@ func (c *pauseCluster) must(at, line string) {
 	c.t.Helper()
 	c.t.Logf("%s> %s", at, line)
 	if out, err := c.run(at, line); err != nil {
-		c.t.Fatalf("%s> %s: %v: %s", at, line, err, out)
+		c.t.Fatalf("running %q on %s: got %v, want success; output:\n%s", line, at, err, out)
 	}
 }
 

@@ -45,7 +45,7 @@ func readCast(t *testing.T, path string) (header map[string]any, text string, en
 	for lines.Scan() {
 		var e [3]any
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
-			t.Fatalf("%v: %s", err, lines.Text())
+			t.Fatalf("decoding an event of the recording as a JSON array: %v\n%s", err, lines.Text())
 		}
 		at, isNumber := e[0].(float64)
 		data, isText := e[2].(string)

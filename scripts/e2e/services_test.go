@@ -39,7 +39,7 @@ func serve(t *testing.T, dir, name, cluster string) *serviceNode {
 func (n *serviceNode) run(t *testing.T, lines ...string) {
 	t.Helper()
 	if out, err := n.attach(lines...); err != nil {
-		t.Fatalf("%s> %s: %v\n%s", n.name, strings.Join(lines, "; "), err, out)
+		t.Fatalf("running %q on %s: got %v, want success; output:\n%s", strings.Join(lines, "; "), n.name, err, out)
 	}
 }
 
@@ -47,7 +47,7 @@ func (n *serviceNode) run(t *testing.T, lines ...string) {
 func (n *serviceNode) wantRefusal(t *testing.T, line string) {
 	t.Helper()
 	if out, err := n.attach(line); err == nil {
-		t.Fatalf("%s> %s: %s", n.name, line, out)
+		t.Fatalf("running %q on %s succeeded, want a refusal; output:\n%s", line, n.name, out)
 	}
 }
 
@@ -106,13 +106,16 @@ func (p *prometheus) query(t *testing.T, query string) (out []sample) {
 	if resp.StatusCode == http.StatusServiceUnavailable { // Prometheus is still starting
 		return nil
 	}
-	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil || answer.Error != "" {
-		t.Fatalf("%s: %v, %s", query, err, answer.Error)
+	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil {
+		t.Fatalf("querying Prometheus for %s: decoding the response (status %s): %v", query, resp.Status, err)
+	}
+	if answer.Error != "" {
+		t.Fatalf("querying Prometheus for %s: got the error %q, want a result", query, answer.Error)
 	}
 	for _, r := range answer.Data.Result {
 		v, err := strconv.ParseFloat(fmt.Sprint(r.Value[1]), 64)
 		if err != nil {
-			t.Fatalf("%s: %v", query, err)
+			t.Fatalf("querying Prometheus for %s: got the value %v, want a number: %v", query, r.Value[1], err)
 		}
 		out = append(out, sample{r.Metric, v})
 	}

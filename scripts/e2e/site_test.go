@@ -56,8 +56,15 @@ func TestSite(t *testing.T) {
 		os.WriteFile(own, []byte("mine"), 0o644)
 		out, err := exec.Command(builder, filepath.Dir(own)).CombinedOutput()
 		text, _ := os.ReadFile(own)
-		if err == nil || string(text) != "mine" || !strings.Contains(string(out), "choose a new or empty directory") {
-			t.Errorf("%v: %s", err, out)
+
+		if err == nil {
+			t.Errorf("building the site in a directory with other files succeeded, want a failure; output:\n%s", out)
+		}
+		if string(text) != "mine" {
+			t.Errorf("after building the site over an existing index.html, the file contains %.100q, want \"mine\" as before", text)
+		}
+		if want := "choose a new or empty directory"; !strings.Contains(string(out), want) {
+			t.Errorf("building the site in a directory with other files (error: %v): output doesn't contain %q:\n%s", err, want, out)
 		}
 	})
 	t.Run("exercises with a bug say so first", func(t *testing.T) {

@@ -20,7 +20,7 @@ func play(t *testing.T, name, text string) (story string) {
 	defer func() { <-playSlots }()
 	script, err := session.Parse(name, strings.NewReader(text))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, text)
+		t.Fatalf("parsing the session %s: %v\n%s", name, err, text)
 	}
 	temp := testkit.ShortDir(t)
 	var transcript, answer strings.Builder

@@ -168,7 +168,7 @@ func (u *upgrade) must(name, line string) gjson.Result {
 	u.t.Helper()
 	var answer strings.Builder
 	if err := u.exec(name, line, &answer); err != nil {
-		u.t.Fatalf("%s> %s: %v\n%s", name, line, err, &answer)
+		u.t.Fatalf("running %q on %s: got %v, want success; output:\n%s", line, name, err, &answer)
 	}
 	return gjson.Parse(answer.String())
 }
