@@ -76,9 +76,24 @@ func checkStoppedLog(t *testing.T, dir string, stop func(*Log)) {
 		}
 	}
 	now := time.Now().Truncate(time.Microsecond)
-	if h, ok := Read(l.Segments()); !ok || h.Records.Len() != 2 || h.Missing != 3 || !h.Damaged || h.LastSeen.Before(now) {
-		t.Errorf("the running log has %d records, lacks %d, and was last seen %v ago", h.Records.Len(), h.Missing, now.Sub(h.LastSeen))
+
+	h, ok := Read(l.Segments())
+	if !ok {
+		t.Error("reading the running log after the fault: ok = false, want true")
 	}
+	if got := h.Records.Len(); got != 2 {
+		t.Errorf("the running log has %d records, want the 2 written before the fault", got)
+	}
+	if h.Missing != 3 {
+		t.Errorf("the running log reports %d missing records, want the 3 added after the fault", h.Missing)
+	}
+	if !h.Damaged {
+		t.Error("the running log has Damaged = false after the fault, want true")
+	}
+	if h.LastSeen.Before(now) {
+		t.Errorf("the running log has LastSeen = %v after the fault, want %v or later", h.LastSeen, now)
+	}
+
 	stored, err := archive.Stored()
 	if err := errors.Join(err, l.Close()); err != nil || len(stored) != 1 {
 		t.Fatalf("the archive has %v, %v", stored, err)

@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"parking/lot"
 	"parking/lot/spans"
 	"parking/node/disk/mapped"
@@ -62,9 +64,26 @@ func TestFormatIsStable(t *testing.T) {
 		t.Fatal(err)
 	}
 	h, ok := Read([]string{string(want)})
-	if !ok || h.Damaged || h.Host != larry || h.Ledger != "crdt" || !h.LastSeen.Equal(timeAt(20)) || !reflect.DeepEqual(records(h), samples()) {
-		t.Errorf("read %+v with the records\n%+v\nwant\n%+v", h, records(h), samples())
+	if !ok {
+		t.Error("reading the released segment: ok = false, want true")
 	}
+	if h.Damaged {
+		t.Error("reading the released segment: Damaged = true, want false")
+	}
+	if h.Host != larry {
+		t.Errorf("reading the released segment: Host = %v, want %v", h.Host, larry)
+	}
+	if h.Ledger != "crdt" {
+		t.Errorf("reading the released segment: Ledger = %q, want \"crdt\"", h.Ledger)
+	}
+	if !h.LastSeen.Equal(timeAt(20)) {
+		t.Errorf("reading the released segment: LastSeen = %v, want %v", h.LastSeen, timeAt(20))
+	}
+	identicalTimes := cmp.Comparer(func(a, b time.Time) bool { return reflect.DeepEqual(a, b) }) // Equal ignores the location
+	if diff := cmp.Diff(samples(), records(h), identicalTimes); diff != "" {
+		t.Errorf("reading the released segment: records mismatch (-want +got):\n%s", diff)
+	}
+
 	c := codec{hostIndex: make(map[lot.Host]int)}
 	for _, r := range append([]Record{{Kind: Began, Real: timeAt(0), Host: larry, Text: "crdt"}}, samples()...) {
 		c.encode(&r)
@@ -88,8 +107,21 @@ func TestManyReadsAreOneRecord(t *testing.T) {
 	l.Add(AnsweredRead(timeAt(200), 6))
 	h, _ := Read(l.Segments())
 	all := records(h)
-	if len(all) != 2 || !all[0].IsRead() || !all[0].Received.Equal(timeAt(99)) || all[0].Stamp != 5 || all[1].Stamp != 6 {
-		t.Errorf("%+v", all)
+
+	if len(all) != 2 {
+		t.Fatalf("logging 101 reads at stamp 5 and one at stamp 6 left %d records, want 2: %+v", len(all), all[:min(len(all), 3)])
+	}
+	if !all[0].IsRead() {
+		t.Errorf("the first record is %+v, want a read", all[0])
+	}
+	if got, want := all[0].Received, timeAt(99); !got.Equal(want) {
+		t.Errorf("the first record has Received = %v, want %v, from the read that began last", got, want)
+	}
+	if got := all[0].Stamp; got != 5 {
+		t.Errorf("the first record has Stamp = %d, want 5", got)
+	}
+	if got := all[1].Stamp; got != 6 {
+		t.Errorf("the second record has Stamp = %d, want 6", got)
 	}
 }
 
@@ -105,8 +137,20 @@ func TestReadReturnsWhatWasWritten(t *testing.T) {
 	read := func(segments []string) History {
 		t.Helper()
 		h, ok := Read(segments)
-		if !ok || h.Host != larry || h.Ledger != "crdt" || h.Missing != 0 || h.Damaged {
-			t.Fatalf("read %v %+v", ok, h)
+		if !ok {
+			t.Fatal("reading the log back: ok = false, want true")
+		}
+		if h.Host != larry {
+			t.Fatalf("reading the log back: Host = %v, want %v", h.Host, larry)
+		}
+		if h.Ledger != "crdt" {
+			t.Fatalf("reading the log back: Ledger = %q, want \"crdt\"", h.Ledger)
+		}
+		if h.Missing != 0 {
+			t.Fatalf("reading the log back: Missing = %d, want 0", h.Missing)
+		}
+		if h.Damaged {
+			t.Fatal("reading the log back: Damaged = true, want false")
 		}
 		if !reflect.DeepEqual(records(h), samples()) {
 			t.Errorf("read\n%+v\nwant\n%+v", records(h), samples())
@@ -162,9 +206,25 @@ func TestStallIsRecordedAsAFault(t *testing.T) {
 		}
 		h, _ := Read(l.Segments())
 		got := records(h)
-		if len(got) != 2 || got[0].Kind != FaultBegan || got[0].Text != "larry stood still" || got[1].Kind != FaultEnded ||
-			got[0].First != got[1].First || got[1].Real.Sub(got[0].Real) != 7*time.Second {
-			t.Errorf("read %+v", got)
+
+		if len(got) != 2 {
+			t.Fatalf("a 7s stall left %d records, want 2, the start and the end of a fault: %+v", len(got), got)
+		}
+		began, ended := got[0], got[1]
+		if began.Kind != FaultBegan {
+			t.Errorf("the stall's first record has kind %d, want FaultBegan (%d)", began.Kind, FaultBegan)
+		}
+		if want := "larry stood still"; began.Text != want {
+			t.Errorf("the stall is described as %q, want %q", began.Text, want)
+		}
+		if ended.Kind != FaultEnded {
+			t.Errorf("the stall's second record has kind %d, want FaultEnded (%d)", ended.Kind, FaultEnded)
+		}
+		if began.First != ended.First {
+			t.Errorf("the stall begins as fault %d and ends as fault %d, want the same ID", began.First, ended.First)
+		}
+		if d := ended.Real.Sub(began.Real); d != 7*time.Second {
+			t.Errorf("the recorded stall lasts %v, want 7s", d)
 		}
 	})
 }

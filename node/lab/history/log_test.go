@@ -30,9 +30,21 @@ func TestRestart(t *testing.T) {
 		l.Add(Record{Kind: Other, First: 1, Last: 1})
 		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // not written yet
 		h, ok := Read(l.Segments())
-		if got := records(h); !ok || h.Damaged || h.Missing != 0 || len(got) != 3 || got[0].Last != 3 || got[2].Last != 4+uint64(round) {
-			t.Errorf("round %d: read %v %+v of %+v", round, ok, got, h)
+		switch got := records(h); {
+		case !ok:
+			t.Errorf("round %d: reading the log: ok = false, want true", round)
+		case h.Damaged:
+			t.Errorf("round %d: reading the log: Damaged = true, want false", round)
+		case h.Missing != 0:
+			t.Errorf("round %d: reading the log: Missing = %d, want 0", round, h.Missing)
+		case len(got) != 3:
+			t.Errorf("round %d: the log has %d records, want the 3 added in this round: %+v", round, len(got), got)
+		case got[0].Last != 3:
+			t.Errorf("round %d: the first arrival has Last = %d, want 3", round, got[0].Last)
+		case got[2].Last != 4+uint64(round):
+			t.Errorf("round %d: the second arrival has Last = %d, want %d", round, got[2].Last, 4+round)
 		}
+
 		l.Add(Record{Kind: Saw, Host: gary, First: 100, Last: 100}) // not written yet
 		l.Restart()
 		if h, ok := Read(l.Segments()); !ok || h.Records.Len() != 0 || h.Missing != 0 || h.Damaged {
@@ -98,8 +110,20 @@ func TestArchiveFails(t *testing.T) {
 			}
 			if c.records >= 0 {
 				h, _ := Read(l.Segments())
-				if h.Records.Len()+h.Missing != 10 || h.Damaged != (h.Missing > 0) || c.room != 200 && (h.Records.Len() != c.records || h.Missing != c.missing) {
-					t.Errorf("%d records, %d missing, damaged: %v", h.Records.Len(), h.Missing, h.Damaged)
+				kept := h.Records.Len()
+				if kept+h.Missing != 10 {
+					t.Errorf("after adding 10 records, the log has %d and reports %d missing, want a total of 10", kept, h.Missing)
+				}
+				if want := h.Missing > 0; h.Damaged != want {
+					t.Errorf("with %d records missing, Damaged = %v, want %v", h.Missing, h.Damaged, want)
+				}
+				if c.room != 200 {
+					if kept != c.records {
+						t.Errorf("after adding 10 records, the log has %d, want %d", kept, c.records)
+					}
+					if h.Missing != c.missing {
+						t.Errorf("after adding 10 records, the log reports %d missing, want %d", h.Missing, c.missing)
+					}
 				}
 				if err := l.Close(); !errors.Is(err, errDisk) {
 					t.Errorf("Close hides an error of its segment: %v", err)
@@ -218,8 +242,11 @@ func TestLongTexts(t *testing.T) {
 			t.Errorf("a text has %d bytes", len(r.Text))
 		}
 	}
-	if h.Damaged || h.Records.Len() != 3 {
-		t.Errorf("%+v", h)
+	if h.Damaged {
+		t.Error("reading a log with long texts: Damaged = true, want false")
+	}
+	if got := h.Records.Len(); got != 3 {
+		t.Errorf("reading a log with long texts: got %d records, want 3", got)
 	}
 }
 
@@ -265,8 +292,23 @@ func TestDirWithManyFiles(t *testing.T) {
 	for _, s := range stored {
 		got = append(got, fmt.Sprint(s.Host))
 		h, ok := Read(s.Segments())
-		if len(s.Segments()) != 2 || !ok || h.Damaged || h.Host != s.Host || h.Records.Len() != 1 || s.Alive {
-			t.Errorf("%v has %d segments: %+v", s.Host, len(s.Segments()), h)
+		if n := len(s.Segments()); n != 2 {
+			t.Errorf("the stored log of %v has %d segments, want 2", s.Host, n)
+		}
+		if !ok {
+			t.Errorf("reading the stored log of %v: ok = false, want true", s.Host)
+		}
+		if h.Damaged {
+			t.Errorf("reading the stored log of %v: Damaged = true, want false", s.Host)
+		}
+		if h.Host != s.Host {
+			t.Errorf("reading the stored log: Host = %v, want %v", h.Host, s.Host)
+		}
+		if n := h.Records.Len(); n != 1 {
+			t.Errorf("the stored log of %v has %d records, want 1", s.Host, n)
+		}
+		if s.Alive {
+			t.Errorf("the stored log of %v has Alive = true after Close, want false", s.Host)
 		}
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -311,14 +353,35 @@ func TestUseWhileLogCloses(t *testing.T) {
 		t.Error(err)
 	}
 	stored, err := a.Stored()
-	if err != nil || len(stored) != 1 || stored[0].Alive {
-		t.Fatalf("%v, %v", stored, err)
+	if err != nil {
+		t.Fatalf("listing the stored logs after Close: %v", err)
 	}
+	if len(stored) != 1 {
+		t.Fatalf("the archive has %d logs after Close, want 1: %+v", len(stored), stored)
+	}
+	if stored[0].Alive {
+		t.Fatal("the stored log has Alive = true after Close, want false")
+	}
+
 	before, ok := Read(stored[0].Segments())
 	close(ended)
 	users.Wait()
 	after, _ := Read(stored[0].Segments())
-	if !ok || before.Damaged || before.Records.Len() == 0 || after.Records.Len() != before.Records.Len() || l.Segments() != nil || l.Close() != nil {
-		t.Errorf("the closed log has %d records, and later %d; damaged: %v", before.Records.Len(), after.Records.Len(), before.Damaged)
+
+	switch {
+	case !ok:
+		t.Error("reading the closed log: ok = false, want true")
+	case before.Damaged:
+		t.Error("reading the closed log: Damaged = true, want false")
+	case before.Records.Len() == 0:
+		t.Error("the closed log has no records, want those added before Close")
+	case after.Records.Len() != before.Records.Len():
+		t.Errorf("the log went from %d to %d records after Close, want no change", before.Records.Len(), after.Records.Len())
+	case l.Segments() != nil:
+		t.Error("Segments() is non-nil after Close, want nil")
+	default:
+		if err := l.Close(); err != nil {
+			t.Errorf("closing the log again: got %v, want nil", err)
+		}
 	}
 }
