@@ -46,9 +46,24 @@ func TestHistoriesAreBounded(t *testing.T) {
 		slices.SortFunc(all, func(a, b history.History) int { return a.Host.Compare(b.Host) })
 		return all
 	}
-	if got := add(); len(got) != 3 || got[0].Host != gary || got[2].Host != larry || got[2].Missing != 0 || got[2].Records.Changes() != longest {
-		t.Fatalf("with room for all: %d histories, and %d of larry's records are missing", len(got), got[2].Missing)
+
+	whole := add()
+	if len(whole) != 3 {
+		t.Fatalf("with room for everything: collected %d histories, want 3", len(whole))
 	}
+	if got := whole[0].Host; got != gary {
+		t.Fatalf("with room for everything: the first history belongs to %v, want %v", got, gary)
+	}
+	if got := whole[2].Host; got != larry {
+		t.Fatalf("with room for everything: the last history belongs to %v, want %v", got, larry)
+	}
+	if got := whole[2].Missing; got != 0 {
+		t.Fatalf("with room for everything: larry's history is missing %d records, want 0", got)
+	}
+	if got := whole[2].Records.Changes(); got != longest {
+		t.Fatalf("with room for everything: larry's history has %d changes, want %d", got, longest)
+	}
+
 	collected.max = 20 << 20
 	got := add()
 	if len(got) != 3 || got[2].Missing == 0 || got[2].Missing+got[2].Records.Changes() < longest || got[0].Missing+got[1].Missing != 0 {

@@ -138,8 +138,12 @@ func TestInvalidReportsAreRefused(t *testing.T) {
 	} {
 		m := valid()
 		c.change(m)
-		if _, _, err := readReport("larry", m); (err == nil) != c.isValid {
-			t.Errorf("%s: %v", name, err)
+		_, _, err := readReport("larry", m)
+		if c.isValid && err != nil {
+			t.Errorf("reading a report (%s): got %v, want nil", name, err)
+		}
+		if !c.isValid && err == nil {
+			t.Errorf("reading a report (%s) succeeded, want an error", name)
 		}
 	}
 	if _, _, err := readReport("larry", valid(), valid()); err == nil {

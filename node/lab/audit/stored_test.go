@@ -168,8 +168,17 @@ func checkCompleted(t *testing.T, h history.History, last uint64) {
 	if next != last+1 {
 		t.Errorf("the history of the dead process has %d changes, want %d", next-1, last)
 	}
-	if last > 3 && latest.Kind == history.Exited && (latest.Plate != "A" || latest.Gate != 11 || !latest.Real.Equal(h.LastSeen.Truncate(time.Microsecond))) {
-		t.Errorf("the last change is %+v, want the exit of A at %v", latest, h.LastSeen)
+	if last <= 3 || latest.Kind != history.Exited {
+		return
+	}
+	if latest.Plate != "A" {
+		t.Errorf("the dead process's last change is the exit of %q, want \"A\"", latest.Plate)
+	}
+	if latest.Gate != 11 {
+		t.Errorf("the dead process's last change is an exit at gate %d, want gate 11", latest.Gate)
+	}
+	if want := h.LastSeen.Truncate(time.Microsecond); !latest.Real.Equal(want) {
+		t.Errorf("the dead process's last change is dated %v, want %v, when the process was last seen", latest.Real, want)
 	}
 }
 

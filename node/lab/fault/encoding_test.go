@@ -58,8 +58,12 @@ func TestMalformedFaultsAreRefused(t *testing.T) {
 		"neither":               {Fault{ID: 1, By: "gary"}, false},
 		"both a node and links": {Fault{ID: 1, By: "gary", Node: "moe", Links: links(1)}, false},
 	} {
-		if _, err := decodeFault(encodeFault(c.f)); (err == nil) != c.isValid {
-			t.Errorf("%s: %v", what, err)
+		_, err := decodeFault(encodeFault(c.f))
+		if c.isValid && err != nil {
+			t.Errorf("decoding a valid fault (%s): got %v, want nil", what, err)
+		}
+		if !c.isValid && err == nil {
+			t.Errorf("decoding a malformed fault (%s) succeeded, want an error", what)
 		}
 	}
 }

@@ -72,8 +72,12 @@ func TestLimitsOfEffects(t *testing.T) {
 		{fault.Effect{Delay: time.Microsecond + 1}, false},
 		{fault.Effect{Delay: time.Microsecond, Jitter: 1}, false},
 	} {
-		if err := c.e.Check(); (err == nil) != c.isValid {
-			t.Errorf("%+v: %v", c.e, err)
+		err := c.e.Check()
+		if c.isValid && err != nil {
+			t.Errorf("%#v.Check() = %v, want nil", c.e, err)
+		}
+		if !c.isValid && err == nil {
+			t.Errorf("%#v.Check() = nil, want an error", c.e)
 		}
 	}
 }

@@ -374,8 +374,11 @@ func TestSlowStreams(t *testing.T) {
 			fmt.Fprint(&want, i, " ")
 		}
 		got := make([]byte, want.Len())
-		if _, err := io.ReadFull(far, got); err != nil || string(got) != want.String() {
-			t.Errorf("%q, %v", got, err)
+		switch n, err := io.ReadFull(far, got); {
+		case err != nil:
+			t.Errorf("reading 100 delayed writes: got %v after %q, want all %d bytes", err, got[:n], len(got))
+		case string(got) != want.String():
+			t.Errorf("reading 100 delayed writes: got %q, want them in order: %q", got, want.String())
 		}
 		if d := time.Since(began); d < 400*time.Millisecond || d > 502*time.Millisecond {
 			t.Errorf("a hundred writes took %v", d)

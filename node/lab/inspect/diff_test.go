@@ -64,8 +64,24 @@ func TestDifferenceOfStates(t *testing.T) {
 				if got := movements(diff.There); !slices.Equal(got, want[theirs.Self().Node()]) {
 					t.Errorf("logs of %d, round %d: %s lacks %v, want %v", logSizes, round, ours.Self().Node(), got, want[theirs.Self().Node()])
 				}
-				if diff.Same || diff.Here.None() || diff.There.None() || diff.Whole != isWhole || diff.Ours != ours.Digest() || diff.Theirs != theirs.Digest() {
-					t.Errorf("logs of %d: the difference is %+v", logSizes, diff)
+				where := fmt.Sprintf("log sizes %d, round %d, comparing %s with %s", logSizes, round, ours.Self().Node(), theirs.Self().Node())
+				if diff.Same {
+					t.Errorf("%s: Same = true, want false", where)
+				}
+				if diff.Here.None() {
+					t.Errorf("%s: Here.None() = true, want false because the peer is missing changes", where)
+				}
+				if diff.There.None() {
+					t.Errorf("%s: There.None() = true, want false because the local replica is missing changes", where)
+				}
+				if diff.Whole != isWhole {
+					t.Errorf("%s: Whole = %v, want %v", where, diff.Whole, isWhole)
+				}
+				if want := ours.Digest(); diff.Ours != want {
+					t.Errorf("%s: Ours = %x, want the local digest %x", where, diff.Ours[:], want[:])
+				}
+				if want := theirs.Digest(); diff.Theirs != want {
+					t.Errorf("%s: Theirs = %x, want the peer's digest %x", where, diff.Theirs[:], want[:])
 				}
 			}
 		}

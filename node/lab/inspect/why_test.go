@@ -112,8 +112,29 @@ func TestAccountOfPlate(t *testing.T) {
 		if i == 1 {
 			want[0] = event.Pull
 		}
-		if err != nil || a.In || len(a.Stories) != 2 || a.Stories[0].Way != want[0] || a.Stories[1].Way != want[1] || a.Stories[0].Overtaken != (i == 1) || a.Stories[1].Overtaken {
-			t.Errorf("after %d changes: %+v, %v", i+1, a, err)
+		call := "Why(B) after " + []string{"only the exit arrived", "the entry arrived late"}[i]
+		if err != nil {
+			t.Errorf("%s failed: %v", call, err)
+			continue
+		}
+		if a.In {
+			t.Errorf("%s: In = true, want false", call)
+		}
+		if len(a.Stories) != 2 {
+			t.Errorf("%s: got %d changes, want the entry and the exit: %+v", call, len(a.Stories), a.Stories)
+			continue
+		}
+		if got := a.Stories[0].Way; got != want[0] {
+			t.Errorf("%s: the entry has Way = %q, want %q", call, got, want[0])
+		}
+		if got := a.Stories[1].Way; got != want[1] {
+			t.Errorf("%s: the exit has Way = %q, want %q", call, got, want[1])
+		}
+		if got, want := a.Stories[0].Overtaken, i == 1; got != want {
+			t.Errorf("%s: the entry has Overtaken = %v, want %v", call, got, want)
+		}
+		if a.Stories[1].Overtaken {
+			t.Errorf("%s: the exit has Overtaken = true, want false", call)
 		}
 	}
 	// A whole state brings an entry.

@@ -1,6 +1,7 @@
 package simnet_test
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -30,8 +31,16 @@ func TestPipe(t *testing.T) {
 			for i, want := range []time.Duration{2, 2, 4, 4, 5} {
 				var b [3]byte
 				n, err := p.Read(b[:])
-				if at := time.Since(began); n != 2 || err != nil || b[0] != byte(i) || b[1] != byte(round) || at != want*time.Second {
-					t.Errorf("round %d: %v, %v after %v, want part %d after %ds", round, b[:n], err, at, i, want)
+				at := time.Since(began)
+				if err != nil {
+					t.Errorf("round %d: reading part %d: got %v after %v, want no error", round, i, err, at)
+					continue
+				}
+				if part := []byte{byte(i), byte(round)}; !bytes.Equal(b[:n], part) {
+					t.Errorf("round %d: reading part %d: got the bytes %v, want %v", round, i, b[:n], part)
+				}
+				if at != want*time.Second {
+					t.Errorf("round %d: part %d arrived after %v, want %v", round, i, at, want*time.Second)
 				}
 			}
 		}

@@ -503,8 +503,15 @@ func TestNoStory(t *testing.T) {
 		"a fault without names": {unnamed, `a story cannot repeat the fault "partition a and 9 more | b and 9 more"`},
 	} {
 		text, err := Write(tc.histories, nil)
-		if text != "" || !errors.Is(err, lot.Refused) || !strings.HasPrefix(err.Error(), tc.want) {
-			t.Errorf("%s: %v\n%s", name, err, text)
+		if text != "" {
+			t.Errorf("%s: Write returned a story, want none:\n%s", name, text)
+		}
+		if !errors.Is(err, lot.Refused) {
+			t.Errorf("%s: Write returned the error %v, want lot.Refused", name, err)
+			continue
+		}
+		if !strings.HasPrefix(err.Error(), tc.want) {
+			t.Errorf("%s: Write refused with %q, want a message starting with %q", name, err, tc.want)
 		}
 	}
 }

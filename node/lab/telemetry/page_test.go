@@ -113,7 +113,7 @@ func TestConventions(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, p := range problems {
-			t.Errorf("%s: %s", p.Metric, p.Text)
+			t.Errorf("metric %s breaks a Prometheus convention: %s", p.Metric, p.Text)
 		}
 	})
 }
@@ -236,8 +236,14 @@ func TestScrapes(t *testing.T) {
 					}
 					body, err := io.ReadAll(resp.Body)
 					resp.Body.Close()
-					if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(string(body), `parking_ready{cluster="parking"} 0`) {
-						t.Errorf("%s, %v: %.200s", resp.Status, err, body)
+					const want = `parking_ready{cluster="parking"} 0`
+					switch {
+					case err != nil:
+						t.Errorf("reading the response to a scrape (status %s): %v; body starts with:\n%.200s", resp.Status, err, body)
+					case resp.StatusCode != http.StatusOK:
+						t.Errorf("scraping before the node runs: got status %s, want 200 OK; body starts with:\n%.200s", resp.Status, body)
+					case !strings.Contains(string(body), want):
+						t.Errorf("scraping before the node runs: body doesn't contain %#q; it starts with:\n%.200s", want, body)
 					}
 				}
 			})

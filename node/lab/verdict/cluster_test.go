@@ -403,8 +403,13 @@ func (w *cluster) check(levels map[string]Level) Report {
 		if named {
 			seen++
 		}
-		if named && got != want || !named && got != "" && got != Allowed {
-			w.t.Errorf("%s: %q, want %q; %s\n%+v", c.Name, got, want, c.Text, c.Findings)
+		switch {
+		case named:
+			if got != want {
+				w.t.Errorf("the worst level in check %q is %q, want %q; %s\n%+v", c.Name, got, want, c.Text, c.Findings)
+			}
+		case got != "" && got != Allowed:
+			w.t.Errorf("the worst level in check %q is %q, want %q or no findings; %s\n%+v", c.Name, got, Allowed, c.Text, c.Findings)
 		}
 	}
 	if seen != len(levels) {

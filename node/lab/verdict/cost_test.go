@@ -146,7 +146,7 @@ func TestMemoryForEachVehicle(t *testing.T) {
 	r := Judge(e)
 	runtime.ReadMemStats(&judged)
 	if r.Outcome != Kept {
-		t.Fatalf("%s: %+v", r.Outcome, r.Checks)
+		t.Fatalf("judging a session with %d vehicles: outcome is %q, want %q; checks:\n%+v", vehicles, r.Outcome, Kept, r.Checks)
 	}
 	evidence := (int64(held.HeapAlloc) - int64(before.HeapAlloc)) / vehicles
 	model := (judged.TotalAlloc - held.TotalAlloc) / vehicles

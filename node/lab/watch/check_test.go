@@ -34,8 +34,9 @@ func TestEachNeededFieldIsChecked(t *testing.T) {
 		{&Event{Kind: KindGroup, Group: new(GroupState)}, []string{"Group"}},
 		{snapshot(func(*Event) {}), []string{"Part", "Nodes", "Lots"}},
 	} {
-		if c.valid.Node = "gary"; c.valid.check(gary) != nil {
-			t.Errorf("%+v: %v", c.valid, c.valid.check(gary))
+		c.valid.Node = "gary"
+		if err := c.valid.check(gary); err != nil {
+			t.Errorf("checking a valid %s event: got %v, want nil; event: %+v", c.valid.Kind, err, c.valid)
 		}
 		for _, field := range c.needed {
 			e := *c.valid

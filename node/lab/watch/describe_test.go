@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -140,9 +141,21 @@ func TestLogEntriesAreLimited(t *testing.T) {
 			t.Errorf("%d entries became %d", count, len(got))
 		}
 		for i, e := range got {
-			if e.Index != uint64(i) || e.Term != 7 || e.From != "gary" || e.Count != 4*i ||
-				len(e.Wants) != min(4*i, maxRequestedChanges) {
-				t.Errorf("the entry with %d requests became %+v", i, e)
+			where := fmt.Sprintf("describing entry %d of %d", i, count)
+			if e.Index != uint64(i) {
+				t.Errorf("%s: Index = %d, want %d", where, e.Index, i)
+			}
+			if e.Term != 7 {
+				t.Errorf("%s: Term = %d, want 7", where, e.Term)
+			}
+			if e.From != "gary" {
+				t.Errorf("%s: From = %q, want \"gary\"", where, e.From)
+			}
+			if e.Count != 4*i {
+				t.Errorf("%s: Count = %d, want %d for %d requests of 4 changes each", where, e.Count, 4*i, i)
+			}
+			if want := min(4*i, maxRequestedChanges); len(e.Wants) != want {
+				t.Errorf("%s: Wants lists %d changes, want %d", where, len(e.Wants), want)
 			}
 			for j, want := range e.Wants {
 				if !reflect.DeepEqual(want, wants[j%4]) {

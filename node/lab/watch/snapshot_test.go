@@ -56,8 +56,17 @@ func TestSnapshotHasEachField(t *testing.T) {
 	if got := e.Lots[digest]; len(e.Lots) != 1 || !reflect.DeepEqual(got, []LotChange{vehicle}) {
 		t.Errorf("the snapshot has the vehicles %+v, want %+v", e.Lots, vehicle)
 	}
-	if age := time.Now().UnixMilli() - int64(e.At); !e.Part || e.Node != "larry" || e.From != "larry" || age < 0 || age > 60_000 {
-		t.Errorf("the snapshot is %+v", e)
+	if !e.Part {
+		t.Error("the snapshot has Part = false, want true because it covers only one node")
+	}
+	if e.Node != "larry" {
+		t.Errorf("the snapshot has Node = %q, want \"larry\"", e.Node)
+	}
+	if e.From != "larry" {
+		t.Errorf("the snapshot has From = %q, want \"larry\"", e.From)
+	}
+	if age := time.Now().UnixMilli() - int64(e.At); age < 0 || age > 60_000 {
+		t.Errorf("the snapshot's At is %d ms in the past, want 0 to 60000 ms", age)
 	}
 }
 
@@ -123,9 +132,37 @@ func TestBatchIsLimited(t *testing.T) {
 			}
 			all := test.steps * test.changes
 			e := events[0]
-			if len(events) != 1 || e.Entries != entries || e.Exits != all-entries || len(e.Dots) != min(all, maxRanges) || *e.Taken != test.steps-1 ||
-				e.Spaces != 1000 || e.Digest != fmt.Sprintf("%02x000000", test.steps-1) || (e.Kind == KindChange) != way.IsLocal() || (e.Lane == LaneSeveral) == way.IsLocal() {
-				t.Errorf("%d steps with %d changes became %+v", test.steps, test.changes, e)
+			where := fmt.Sprintf("aggregating %d steps of %d changes (way %q)", test.steps, test.changes, way)
+			if len(events) != 1 {
+				t.Errorf("%s: got %d events, want 1", where, len(events))
+				continue
+			}
+			if e.Entries != entries {
+				t.Errorf("%s: Entries = %d, want %d", where, e.Entries, entries)
+			}
+			if e.Exits != all-entries {
+				t.Errorf("%s: Exits = %d, want %d", where, e.Exits, all-entries)
+			}
+			if want := min(all, maxRanges); len(e.Dots) != want {
+				t.Errorf("%s: got %d dot ranges, want %d", where, len(e.Dots), want)
+			}
+			switch want := test.steps - 1; {
+			case e.Taken == nil:
+				t.Errorf("%s: Taken = nil, want %d from the last step", where, want)
+			case *e.Taken != want:
+				t.Errorf("%s: Taken = %d, want %d from the last step", where, *e.Taken, want)
+			}
+			if e.Spaces != 1000 {
+				t.Errorf("%s: Spaces = %d, want 1000", where, e.Spaces)
+			}
+			if want := fmt.Sprintf("%02x000000", test.steps-1); e.Digest != want {
+				t.Errorf("%s: Digest = %q, want %q from the last step", where, e.Digest, want)
+			}
+			if (e.Kind == KindChange) != way.IsLocal() {
+				t.Errorf("%s: Kind = %q, want %q if and only if the changes are local", where, e.Kind, KindChange)
+			}
+			if (e.Lane == LaneSeveral) == way.IsLocal() {
+				t.Errorf("%s: Lane = %q, want %q if and only if the changes are remote", where, e.Lane, LaneSeveral)
 			}
 		}
 	}
