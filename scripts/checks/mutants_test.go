@@ -37,7 +37,9 @@ func TestMutantsApply(t *testing.T) {
 		cmd := exec.Command("git", "apply", "--check", "-C1", patch)
 		cmd.Dir = repoRoot
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s no longer applies to the source: git apply --check: %v\n%s", patch, err, out)
+			t.Errorf("%s, which plants a bug on purpose, no longer applies (%v):\n%s"+
+				"If you edited those lines, make the same edit in the patch; \"Repair a patch\" in scripts/mutants/README.md has the details.\n"+
+				"Then check that its bug is still found: scripts/mutants/run %s", patch, err, out, h[1])
 		}
 	}
 }
