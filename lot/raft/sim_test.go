@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // A world simulates processes and their network in virtual time. It has one goroutine, so a seed repeats each run.
@@ -70,6 +72,9 @@ func (e *events) Pop() any {
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
+	if testkit.Race {
+		t.Skip("a world runs on one goroutine, so the race detector can only slow it down")
+	}
 	cryptotest.SetGlobalRandom(t, seed) // go.etcd.io/raft takes its election timeouts from there
 	return &world{t: t, rng: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0), network: network{delay: time.Millisecond, cut: make(map[[2]int]int)}, known: make(map[[2]int]time.Time)}
 }
