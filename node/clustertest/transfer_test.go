@@ -8,6 +8,7 @@ import (
 
 	"parking/lot/crdt"
 	"parking/node"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -111,6 +112,7 @@ func TestSenderFailsDuringTransfer(t *testing.T) {
 // A node joins while another one writes more than the log holds. It becomes ready with everything
 // recorded before its start, receives the rest later, and can take over gates.
 func TestJoinUnderLoad(t *testing.T) {
+	testkit.NeedsLong(t, "writes seven times as many changes as the log holds")
 	inLabs(t, 2, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
 		if err := larry.SetSpaces(t.Context(), 1_000_000); err != nil {
