@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 	if mode, ok := os.LookupEnv(helperEnv); ok {
 		os.Exit(helper(mode))
 	}
+	testkit.SetParallel(4) // the tests mostly wait for their terminals
 	testkit.SeedRapid()
 	goleak.VerifyTestMain(m)
 }

@@ -13,6 +13,7 @@ import (
 )
 
 func TestCommand(t *testing.T) {
+	t.Parallel()
 	p := newTestPage(t, nil)
 	p.fake.exec = func(_ context.Context, line string) (string, lot.Code) {
 		if line == "heal" {
@@ -86,6 +87,7 @@ func TestStory(t *testing.T) {
 
 // The server takes a request of maxCommand bytes, and no longer one.
 func TestLongestCommand(t *testing.T) {
+	t.Parallel()
 	p := newTestPage(t, nil)
 	const begin, end = `{"node":"larry","line":"`, `"}`
 	for extra, want := range map[int]int{0: http.StatusOK, 1: http.StatusRequestEntityTooLarge} {

@@ -69,6 +69,7 @@ func TestHeartbeats(t *testing.T) {
 
 // After StartSession, the server ends the streams of the former session, and refuses pages that show it.
 func TestSessions(t *testing.T) {
+	t.Parallel()
 	p := newTestPage(t, nil)
 	address, former := p.Address(), p.Info().Session
 	if other := newTestPage(t, nil).Info().Session; former == "" || former == other {
@@ -93,6 +94,7 @@ func TestSessions(t *testing.T) {
 
 // Users can type HTML as a plate. No answer may let the browser interpret it.
 func TestPlatesStayText(t *testing.T) {
+	t.Parallel()
 	const script = "<script>alert(1)</script>\ndata: x"
 	p := newTestPage(t, nil)
 	b, _ := json.Marshal(map[string]string{"node": "larry", "line": script})
@@ -112,6 +114,7 @@ func TestPlatesStayText(t *testing.T) {
 
 // As many pages as the limit allows can be open. The server refuses the next one, and says why.
 func TestManyPages(t *testing.T) {
+	t.Parallel()
 	p := newTestPage(t, nil)
 	var streams []*bufio.Scanner
 	for range maxStreams {

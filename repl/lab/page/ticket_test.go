@@ -71,6 +71,7 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 
 // The second use of a ticket ends all that the first one has given. That was no key, and no way to get one.
 func TestSecondUseRevokesPass(t *testing.T) {
+	t.Parallel()
 	p := newTestPage(t, nil)
 	redeem := func() (path, cookie string) {
 		address, err := RequestTicket(t.Context(), p.Address())

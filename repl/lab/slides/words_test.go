@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"parking/node"
 	"parking/node/lab/watch"
@@ -33,7 +34,9 @@ func TestLessonsAreShort(t *testing.T) {
 // The lessons and the built-in sessions have no slide with too many words, whichever answer the reader chooses.
 func TestSlidesAreShort(t *testing.T) {
 	for _, l := range session.Lessons() {
-		t.Run(l.File, func(t *testing.T) { checkWords(t, l.Script) })
+		t.Run(l.File, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { checkWords(t, l.Script) })
+		})
 	}
 	for _, name := range scripts.Names() {
 		t.Run(name, func(t *testing.T) {
@@ -46,8 +49,10 @@ func TestSlidesAreShort(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkWords(t, script.InSlides(node.Ledger))
-			checkWords(t, script.InSlides(node.RaftLedger))
+			synctest.Test(t, func(t *testing.T) {
+				checkWords(t, script.InSlides(node.Ledger))
+				checkWords(t, script.InSlides(node.RaftLedger))
+			})
 		})
 	}
 }
