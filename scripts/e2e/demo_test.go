@@ -45,7 +45,8 @@ func runTests(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	parking = filepath.Join(dir, "parking")
-	if out, err := exec.Command("go", "build", "-o", parking, "parking/cmd/parking").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", parking, "parking/cmd/parking") // debug information doubles the link time
+	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
 		return 1
 	}

@@ -77,10 +77,7 @@ func TestSite(t *testing.T) {
 		}
 	})
 	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
-	t.Run("pictures", func(t *testing.T) { runNodeTests(t, "pictures.test.mjs", dir) })
-	t.Run("raft", func(t *testing.T) { runNodeTests(t, "raft.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
-	t.Run("advice", func(t *testing.T) { runNodeTests(t, "advice.test.mjs", dir) })
 	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })
 	t.Run("pause", func(t *testing.T) { testPauseKeepsHeadline(t, dir) })
 	t.Run("replays", func(t *testing.T) { testReplays(t, dir) })
@@ -88,6 +85,14 @@ func TestSite(t *testing.T) {
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
 	t.Run("write", func(t *testing.T) { testSiteWrite(t, dir) })
 	t.Run("static host", func(t *testing.T) { testSiteOnStaticHost(t, dir) })
+
+	// These run last, when the other tests have usually finished. They use virtual time, so they can share the processors.
+	for _, name := range []string{"pictures", "raft", "advice"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runNodeTests(t, name+".test.mjs", dir)
+		})
+	}
 }
 
 // The site has the licence of Go and of each library in its program, but the offline copy has none.
