@@ -91,8 +91,8 @@ unusual_user() {
 
 golangci() { go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run "$@"; }
 
-# go_test leaves vet to the linter. The compiler, the linker and the simulations trade memory for time.
-go_test() { GOGC=400 go test -count=1 -vet=off -timeout 30m "$@"; }
+# go_test leaves vet to the linter.
+go_test() { go test -count=1 -vet=off -timeout 30m "$@"; }
 
 # must TEST PACKAGE [WRAPPER] runs a test that skips itself on a machine that cannot run it, and fails if it does.
 must() {
