@@ -4,7 +4,8 @@
 // # Long runs of the random tests
 //
 // Each test prints its seed. To repeat it, set PARKING_TEST_SEED, or -sim.seed for a simulation. Without the long tag,
-// the first seed is fixed. With it, a test runs a fifth of its seeds unless you add -sim.full:
+// the first seed is fixed, and most tests run only that one. With the tag, a test runs a fifth of its seeds unless you add
+// -sim.full:
 //
 //	go test -tags long ./node/clustertest -sim.full
 //
