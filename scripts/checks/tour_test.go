@@ -93,7 +93,7 @@ func TestTour(t *testing.T) {
 // linkedLines returns the URL fragment, such as "#L7-L9", for the first statement of f that starts with title, or for all
 // of f if title is empty. It returns "" if there is no such statement. source is the content of f's file.
 func linkedLines(files *token.FileSet, source string, f *ast.FuncDecl, title string) string {
-	startsWithTitle := regexp.MustCompile(`^` + regexp.QuoteMeta(title) + `\b`)
+	startsWithTitle := regexp.MustCompile(`^` + regexp.QuoteMeta(title) + `(\b|\W)`)
 	for n := range ast.Preorder(f) {
 		start, end := files.Position(n.Pos()), files.Position(n.End())
 		if _, isStatement := n.(ast.Stmt); title != "" && !isStatement {
