@@ -14,10 +14,9 @@ import (
 // In a large cluster only a few nodes watch each node. The gates of a crashed node still move to
 // other nodes within a moment, even if all nodes that watched it have crashed too.
 func TestOwnerCrashesInLargeCluster(t *testing.T) {
-	testkit.NeedsLong(t, "starts a large cluster")
 	inLab(t, func(t *testing.T, l *lab) {
 		size := 40
-		if testkit.Race { // the race detector makes the code slower
+		if testkit.Race || !testkit.Long { // just large enough for each node to have only three watchers
 			size = cluster.MaxWatchAll + 2
 		}
 		l.start("node-01")

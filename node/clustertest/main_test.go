@@ -32,7 +32,14 @@ func needsRealNetwork(t *testing.T) {
 // needsLongWithoutRace skips a test that is slow, and far too slow with the race detector.
 func needsLongWithoutRace(t *testing.T, why string) {
 	t.Helper()
-	if testkit.NeedsLong(t, why); testkit.Race {
+	testkit.NeedsLong(t, why)
+	skipUnderRace(t, why)
+}
+
+// skipUnderRace skips a test that is far too slow with the race detector.
+func skipUnderRace(t *testing.T, why string) {
+	t.Helper()
+	if testkit.Race {
 		t.Skipf("%s; run it without -race", why)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // Serf forgets failed members after an hour. After a longer partition, the two sides still find
 // each other through the addresses in --join.
 func TestPartitionOutlastsSerfMemory(t *testing.T) {
-	needsLongWithoutRace(t, "an hour of four nodes")
+	skipUnderRace(t, "an hour of four nodes")
 	inLab(t, func(t *testing.T, l *lab) {
 		// An hour with the default intervals would take too long to simulate.
 		l.configure = func(c *node.Config) { c.Gossip, c.Pull = time.Second, time.Minute }

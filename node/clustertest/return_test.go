@@ -94,7 +94,7 @@ func TestLastNodeFindsRestartedOneBeforeItLeaves(t *testing.T) {
 
 // The network is cut for so long that Serf forgets the other side. The nodes meet again all the same.
 func TestSidesMeetAfterHours(t *testing.T) {
-	needsLongWithoutRace(t, "simulates more than an hour")
+	skipUnderRace(t, "simulates more than an hour")
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { useLAN(c); c.Directory = nil }
 		larry := l.start("larry")

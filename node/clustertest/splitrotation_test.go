@@ -8,13 +8,11 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
 )
 
 // Both sides of a partition rotate the cookie. After the heal each node reports once what its user
 // must do. When a user does that, the sides merge and no write is lost.
 func TestBothSidesOfPartitionRotate(t *testing.T) {
-	testkit.NeedsLong(t, "derives many keys")
 	for what, unite := range map[string]func(nodes []*testNode) error{
 		"one node accepts": func(nodes []*testNode) error {
 			_, _, err := nodes[2].AcceptCookie(context.Background(), "one")
