@@ -107,6 +107,8 @@ func (w *world) checkHistory(wanted int) {
 		w.fail("only %d of %d requests were answered", answered, len(w.history))
 	}
 	if result := porcupine.CheckOperationsTimeout(plateModel, w.history, 20*time.Second); result != porcupine.Ok {
-		w.fail("the answers fit no order: %v", result)
+		writes := slices.DeleteFunc(slices.Clone(w.history), func(o operation) bool { return o.Input.(string)[0] == '?' })
+		w.fail("checking that the clients' reads and writes are linearizable: got %v, want Ok; the writes alone are %v",
+			result, porcupine.CheckOperationsTimeout(plateModel, writes, 20*time.Second))
 	}
 }

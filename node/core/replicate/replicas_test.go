@@ -95,7 +95,7 @@ func TestHandOver(t *testing.T) {
 			}
 			cancel()
 			if !isLast && !slices.ContainsFunc(m.nodes[i+1:], func(o *meshNode) bool { return o.store.Covers(n.store.Version()) }) {
-				t.Errorf("no node has everything that %s had", n.name)
+				t.Errorf("after the hand-over of %s, no remaining node has all its changes, want at least one", n.name)
 			}
 			n.hasLeft.Store(true)
 		}
