@@ -151,6 +151,7 @@ func (n *Node) attachLab(hooks faultHooks) {
 		IsHindered:  n.isDegraded,
 		Running:     n.Controller.Running,
 		Faults:      n.InForce,
+		Links:       n.Links(),
 		Archive:     n.cfg.History,
 		Log:         n.cfg.Log,
 	}

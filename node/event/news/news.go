@@ -25,6 +25,7 @@ type FaultChanged = event.Fault
 type FaultTyped struct {
 	ID      uint64 // the new fault's ID; 0 for a heal
 	Command string
+	Targets []string // the nodes and links that a heal names; empty if it heals everything
 }
 
 // LeaderChanged is emitted when this node learns of a new Raft leader.

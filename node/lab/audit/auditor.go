@@ -54,11 +54,13 @@ type Auditor struct {
 	IsHindered  func() bool          // reports whether this node is degraded; see [history.Hindered]
 	Running     func() []lot.GateID  // returns the local gates
 	Faults      func() []fault.Fault // returns the faults active on this node
+	Links       *fault.Table         // its link faults; unlike Faults, safe to read in a bus listener
 	History     *history.Log         // set by OpenHistory; nil if recording is off or failed to start
 	Archive     history.Archive      // shared by this host's nodes; nil turns recording off
 	Log         *slog.Logger
 
-	inSync sync.Map // set of lot.Host whose history.InSync record is still current
+	inSync  sync.Map   // set of lot.Host whose history.InSync record is still current
+	shapeMu sync.Mutex // keeps the records of concurrent faults and heals apart
 }
 
 // A Server adds the Testify RPC to a peer handler.

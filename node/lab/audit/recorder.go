@@ -3,9 +3,7 @@ package audit
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"parking/lot"
@@ -15,6 +13,7 @@ import (
 	"parking/node/disk/mapped"
 	"parking/node/event"
 	"parking/node/event/news"
+	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
 )
@@ -50,7 +49,8 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 	event.On[replicate.PeerVersion](bus).Attach(a.recordVersion)
 	bus.Gate.Attach(a.recordGate)
 	event.On[news.FaultChanged](bus).Attach(a.recordFault)
-	event.On[news.FaultTyped](bus).Attach(func(e news.FaultTyped) { log.Add(history.TypedFault(a.Self, e.ID, e.Command)) })
+	event.On[news.FaultTyped](bus).Attach(a.recordTyped)
+	event.On[fault.Fault](bus).Attach(a.recordShape)
 	bus.Applied.Attach(a.recordChanges)
 	bus.Command.Attach(a.recordCommand)
 	event.On[news.Read](bus).Attach(func(e news.Read) { log.Add(history.AnsweredRead(e.Start, e.Stamp)) })
@@ -131,33 +131,6 @@ func (a *Auditor) recordGate(g event.Gate) {
 		a.History.Add(history.Record{Kind: history.GateStarted, Gate: g.Gate})
 	case event.Stopped:
 		a.History.Add(history.Record{Kind: history.GateStopped, Gate: g.Gate})
-	}
-}
-
-// recordFault records the start of each fault that can delay convergence, and its end once it is fully healed. For a
-// partly healed partition, it records which members have been reconnected.
-func (a *Auditor) recordFault(f news.FaultChanged) {
-	name := history.ReadFault(f.What).Name
-	isPartition := name == "partition" || name == "isolate"
-	isPlainHeal := f.Transition == news.Healed && f.Reason == "" // by a command, or because a pause expired
-	switch {
-	case f.Transition == news.Injected && f.Hinders:
-		a.History.Add(history.Record{Kind: history.FaultBegan, First: f.ID, Text: f.What})
-	case f.Transition == news.Healed && f.Part == "":
-		a.History.Add(history.Record{Kind: history.FaultEnded, First: f.ID, Text: f.What})
-	case isPlainHeal && isPartition && len(f.Cut) > 0:
-		stillCut := strings.Split(strings.Join(f.Cut, ">"), ">")
-		for _, m := range a.View.All() {
-			if !slices.Contains(stillCut, m.Name) {
-				a.History.Add(history.Record{Kind: history.Member, Host: a.Self, Text: fmt.Sprintf(history.HealedAt, f.ID, m.Name)})
-			}
-		}
-	}
-	a.inSync.Clear()
-	if a.Kind != replica.DefaultLedger && isPlainHeal {
-		for _, h := range a.View.Live() {
-			a.recordInSync(h)
-		}
 	}
 }
 

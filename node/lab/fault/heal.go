@@ -37,10 +37,10 @@ func (s Selection) names() []string {
 	return names
 }
 
-// command formats s as a heal command, folding adjacent opposite links into "a<>b".
-func (s Selection) command() string {
+// typed returns the event for a heal of s, folding adjacent opposite links into "a<>b".
+func (s Selection) typed() news.FaultTyped {
 	if s.All {
-		return "heal"
+		return news.FaultTyped{Command: "heal"}
 	}
 	words := append([]string{"heal"}, s.Nodes...)
 	for i, l := range s.Links {
@@ -50,7 +50,7 @@ func (s Selection) command() string {
 			words = append(words, l.String())
 		}
 	}
-	return strings.Join(words, " ")
+	return news.FaultTyped{Command: strings.Join(words, " "), Targets: words[1:]}
 }
 
 // Heal removes all faults from the selected links across the cluster, then waits up to three seconds for the endpoints
@@ -67,7 +67,9 @@ func (c *Controller) Heal(
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(which.names()...)); err != nil {
 		return nil, nil, nil, err
 	}
-	event.On[news.FaultTyped](c.cfg.Bus).Emit(news.FaultTyped{Command: which.command()})
+	if which.All || len(which.names()) > 0 { // an empty selection would look like a plain "heal"
+		event.On[news.FaultTyped](c.cfg.Bus).Emit(which.typed())
+	}
 	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
 	before := c.processes() // capture the endpoints before healing discards them
 	healed = c.healRecords(c.cfg.Self, isSelected)

@@ -14,6 +14,7 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/core/wait"
+	"parking/node/event"
 	"parking/node/event/news"
 )
 
@@ -275,6 +276,7 @@ func (c *Controller) knownPauses() (all []pause, notes map[uint64]pause) {
 // reportPause publishes p and takes responsibility for it. The caller must hold c.pauses.mu.
 func (c *Controller) reportPause(p pause) {
 	c.pauses.reported[p.ID] = p
+	event.On[Fault](c.cfg.Bus).Emit(p.fault())
 	c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: p.By})
 }
 

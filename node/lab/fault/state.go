@@ -11,6 +11,7 @@ import (
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
+	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/member"
 )
@@ -162,6 +163,9 @@ func (c *Controller) store(r record) {
 		return
 	}
 	defer c.changed.Send()
+	if !isKnown && len(r.Links) > 0 {
+		event.On[Fault](c.cfg.Bus).Emit(r.Fault)
+	}
 	switch {
 	case r.isTombstone() && c.clockFault != nil && c.clockFault.ID == r.ID:
 		c.setClock(nil, 0, r.healed.by)

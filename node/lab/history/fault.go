@@ -40,7 +40,8 @@ type Fault struct {
 	IsKept   bool     // survives restarts (--keep)
 }
 
-// ReadFault parses the Text of a [FaultBegan] record. Unrecognized text is parsed like a partition.
+// ReadFault parses the Text of a [FaultBegan] record. Unrecognized text is parsed like a partition. The text may be
+// abbreviated or truncated, so this is only a fallback for faults without a recorded shape.
 func ReadFault(text string) Fault {
 	text, isKept := strings.CutSuffix(text, " --keep")
 	name, args, _ := strings.Cut(text, " ")

@@ -88,6 +88,19 @@ const HealedAt = extensionPrefix + "healed %d at %s"
 // but draw no conclusions from a status with this prefix.
 const extensionPrefix = "alive, "
 
+// A fault's shape says what the fault does, whatever its description says. Since 0.7.0, a process records it when it
+// learns of the fault, unless some links have already healed. A shape is a header followed by COUNT items, each in a
+// [Member] record about the process itself:
+//
+//	alive, shape ID kind KIND COUNT [keep]   the header; KIND is partition, isolate, pause, link or heal
+//	alive, shape ID side N NAME...           some nodes of side N, counting from 1; for partition, isolate and pause
+//	alive, shape ID link A>B EFFECT...       for link, in that command's syntax; A<>B means both directions
+//	alive, shape ID target NODE              for heal, which may also name A>B or A<>B; no targets means everything
+//
+// The first side of an isolation or pause is its node, and the pause of a local process has no other side. A heal has ID
+// 0, and its shape comes just before its [TypedFault] record. Other records may be interleaved, but other shapes may not.
+// Readers ignore an incomplete or invalid shape. Package node/lab/internal/shape writes and reads these records.
+
 const bootPrefix = extensionPrefix + "boot "
 
 // Booted returns a record of the machine's boot ID; see [Dir.Boot]. Only processes with a data directory log one.
