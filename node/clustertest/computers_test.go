@@ -40,6 +40,9 @@ func (s *sim) addSlots() {
 	var names []string
 	for i := range s.size + 1 {
 		names = append(names, lot.FreeName(names))
+		if s.longNames {
+			names[i] = fmt.Sprintf("a-workshop-eu-central-parking-%02d", i)
+		}
 		x := &slot{name: names[i], port: firstPort + i, histories: s.histories}
 		syncTime := s.syncTime / time.Duration(1+s.rand.IntN(2))
 		x.disk = &disk.Memory{BeforeSync: func() error {

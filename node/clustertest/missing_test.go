@@ -148,6 +148,35 @@ func TestWarningBehindCut(t *testing.T) {
 	}
 }
 
+// Whatever a program calls its partition, the verdict knows who was behind it and who has been healed since.
+func TestVerdictIgnoresDescriptions(t *testing.T) {
+	for _, c := range []struct {
+		description, healed string
+		want                verdict.Level
+	}{
+		{"partition east | west", "gary", verdict.Inconclusive},
+		{"isolate the minority", "gary", verdict.Inconclusive},
+		{"the switch stood still", "gary", verdict.Inconclusive},
+		{"rack failure", "harry", verdict.Kept},
+	} {
+		t.Run(c.description, func(t *testing.T) {
+			onLaptops(t, func(*node.Config) {}, func(t *testing.T, l *lab, larry, _, harry *testNode) {
+				harry.Controller.Hold()
+				_, err := larry.Partition(t.Context(), [][]string{{"larry"}}, c.description)
+				l.must(err)
+				l.healLinks(larry, node.Selection{Nodes: []string{c.healed}})
+				time.Sleep(8 * time.Second)
+
+				l.leave("harry")
+
+				if r := l.verdict(larry); r.Outcome != c.want {
+					t.Errorf("harry left after a heal of %s: the verdict is %s, want %s: %s", c.healed, r.Outcome, c.want, r.Checks[1].Text)
+				}
+			})
+		})
+	}
+}
+
 // After heal harry, the rest of the partition is a fault between other nodes.
 func TestLeaveAfterPartialHeal(t *testing.T) {
 	for healed, want := range map[string]verdict.Level{"harry": verdict.Kept, "gary": verdict.Inconclusive} {

@@ -25,6 +25,7 @@ type world struct {
 	profile      member.Profile
 	shortLogs    bool // force early state transfers and journal snapshots
 	choosesNames bool // nodes start without --sname
+	longNames    bool // names have the maximum length, and differ only at the end
 	has          map[kind]bool
 	idlesLong    bool // idle once for over an hour, so that Serf reaps failed members
 	isBusy       bool // twelve gossiping nodes under write bursts, so that authors push to every member
@@ -147,6 +148,7 @@ func drawWorld(seed uint64) world {
 		wantsFastPushPull = !oneIn(r, 3)
 	}
 	w.fastPushPull = wantsFastPushPull && !w.idlesLong && !w.isBusy
+	w.longNames = !w.choosesNames && oneIn(r, 3)
 	return w
 }
 
@@ -164,6 +166,7 @@ func (w world) maxLatency() time.Duration {
 func (w world) choices() []string {
 	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t fast-push-pull=%t",
 		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames, w.fastPushPull))
+	all = append(all, fmt.Sprintf("long-names=%t", w.longNames))
 	for _, k := range slices.Sorted(maps.Keys(w.has)) {
 		sign := "-"
 		if w.has[k] {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 type period struct {
@@ -125,6 +126,14 @@ func (s *session) readFaults() {
 	}
 	slices.SortStableFunc(s.faults, comparePeriods)
 	s.faultTimes = mergePeriods(s.faults)
+}
+
+// shapeOf returns the shape of a fault in s.faultByID. Few verdicts need shapes, so they are read on first use.
+func (s *session) shapeOf(id uint64) shape.Shape {
+	if s.shapes == nil {
+		s.shapes = shape.NewIndex(s.Histories)
+	}
+	return s.shapes.Find(id, s.faultByID[id].fault)
 }
 
 // mostOverlapping returns the fault that overlaps p the longest, or the zero period. On a tie it prefers an injected

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 	"parking/node/member"
 )
 
@@ -97,7 +97,7 @@ func (s *session) readDepartures(witness *process) {
 				}
 				wasHealedInTime := isHealed && !end.After(began)
 				overlapsLeave := !f.to.Before(began) && !f.from.After(r.Real)
-				if overlapsLeave && !wasHealedInTime && mayAffect(f.fault, p.Node, witness.Node) {
+				if overlapsLeave && !wasHealedInTime && mayAffect(s.shapeOf(id), p.Node, witness.Node) {
 					isAffected = true
 					break
 				}
@@ -112,23 +112,13 @@ func (s *session) readDepartures(witness *process) {
 	}
 }
 
-// mayAffect reports whether the described fault could affect node or hide it from witness. Descriptions from the Go API
-// are free-form, so it conservatively returns true for any that it doesn't recognize.
-func mayAffect(description, node, witness string) bool {
-	if stalled, ok := strings.CutSuffix(description, history.Stalled); ok {
-		return stalled == node || stalled == witness
-	}
-	f := history.ReadFault(description)
-	names := strings.Fields(strings.Join(f.Sides, " "))
-	isInvalid := func(name string) bool { return !lot.ValidName(name) }
-	if slices.Contains(names, node) || slices.ContainsFunc(names, isInvalid) {
-		return true
-	}
-	switch f.Name {
-	case "pause", "isolate":
-		return f.Target == witness || f.Target == ""
-	case "link", "partition":
-		return len(f.Sides) < 2 || f.Unnamed > 0
+// mayAffect reports whether a fault could affect node or hide it from witness. When in doubt, it assumes so.
+func mayAffect(f shape.Shape, node, witness string) bool {
+	switch f.Kind {
+	case shape.Isolation, shape.Pause, shape.Stall:
+		return f.Node() == node || f.Node() == witness
+	case shape.Partition, shape.LinkFault:
+		return f.Unnamed > 0 || slices.Contains(f.Names(), node)
 	}
 	return true
 }

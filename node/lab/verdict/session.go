@@ -11,6 +11,7 @@ import (
 	"parking/lot/phrase"
 	"parking/lot/spans"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 const (
@@ -43,9 +44,10 @@ type session struct {
 	figures Figures
 
 	faultByID       map[uint64]*period
-	faults          []period // sorted by start
-	faultTimes      []period // the union of faults
-	suspectedFaults []period // sorted by start; see findSuspectedFaults
+	shapes          shape.Index // see shapeOf
+	faults          []period    // sorted by start
+	faultTimes      []period    // the union of faults
+	suspectedFaults []period    // sorted by start; see findSuspectedFaults
 }
 
 // A process is one incarnation of a node.
