@@ -9,6 +9,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 // A story repeats each kind of fault with the command that injected it, and knows which links the fault affects.
@@ -22,18 +23,21 @@ func TestFaultsAreParsed(t *testing.T) {
 		{"link larry<>gary drop 10%", "link larry<>gary drop 10%", "gary<>larry", "slow"},
 		{"link larry>gary drop pushes delay 1s", "link larry>gary drop pushes delay 1s", "larry>gary", "slow"},
 		{"link larry>gary drop pushes dup 5%", "link larry>gary drop pushes dup 5%", "larry>gary", ""},
-		{"link larry>dead cut", "link larry>dead cut", "", "cut"},
+		{"link larry>dead cut", "", "", ""},
 		{"link larry>dead cut --keep", "link larry>dead cut --keep", "larry>dead", "cut"},
 		{"partition larry gary | harry moe", "partition larry gary | harry moe", halves, "cut"},
 		{"partition larry gary | dead | harry moe", "partition larry gary | harry moe", halves, "cut"},
 		{"partition larry gary | 12 more", "partition larry gary", halves, "cut"},
 	} {
-		f, command := newFault(1, c.text, []string{"larry", "gary", "harry", "moe"})
+		f, commands := newFault(1, shape.Parse(c.text), []string{"larry", "gary", "harry", "moe"})
+		command := strings.Join(commands, "\n")
 		effect := ""
-		if f.IsCut {
-			effect = "cut"
-		} else if f.IsSlow {
-			effect = "slow"
+		for _, e := range f.links {
+			if e.isCut {
+				effect = "cut"
+			} else if e.isSlow {
+				effect = "slow"
+			}
 		}
 		if links := strings.Join(f.healArguments(), " "); command != c.command || links != c.links || effect != c.effect {
 			t.Errorf("%q became %q, with the effect %q on %q; want %+v", c.text, command, effect, links, c)

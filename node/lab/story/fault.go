@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 // A link is one direction of the connection between two nodes.
@@ -13,18 +13,17 @@ type link struct{ from, to string }
 
 func (l link) touches(node string) bool { return l.from == node || l.to == node }
 
-// isIn reports whether "heal" with these arguments applies to l.
-func (l link) isIn(args []string) bool {
-	return len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool {
-		return l.touches(arg) || arg == l.from+">"+l.to || arg == l.from+"<>"+l.to || arg == l.to+"<>"+l.from
-	})
-}
-
 // A fault is a network fault that the script has injected.
 type fault struct {
-	history.Fault
-	id    uint64
-	links map[link]bool // not yet healed
+	id     uint64
+	isKept bool
+	links  map[link]effect // not yet healed
+}
+
+// An effect is what a fault does to one link.
+type effect struct {
+	isCut  bool
+	isSlow bool // it delays streams or drops their packets
 }
 
 type faults []*fault
@@ -32,7 +31,7 @@ type faults []*fault
 // connects reports whether at least one direction between a and b is uncut.
 func (fs faults) connects(a, b *process) bool {
 	isCut := func(l link) bool {
-		return slices.ContainsFunc(fs, func(f *fault) bool { return f.IsCut && f.links[l] })
+		return slices.ContainsFunc(fs, func(f *fault) bool { return f.links[l].isCut })
 	}
 	return !isCut(link{a.Node, b.Node}) || !isCut(link{b.Node, a.Node})
 }
@@ -40,8 +39,8 @@ func (fs faults) connects(a, b *process) bool {
 // impairs reports whether a fault could make an RPC between a and b fail.
 func (fs faults) impairs(a, b *process) bool {
 	return slices.ContainsFunc(fs, func(f *fault) bool {
-		isBetween := f.links[link{a.Node, b.Node}] || f.links[link{b.Node, a.Node}]
-		return isBetween && (f.IsCut || f.IsSlow)
+		there, back := f.links[link{a.Node, b.Node}], f.links[link{b.Node, a.Node}]
+		return there.isCut || back.isCut || there.isSlow || back.isSlow
 	})
 }
 
@@ -59,75 +58,59 @@ func (fs faults) has(selected func(*fault, link) bool) bool {
 // remove heals the selected links and drops faults that have none left.
 func (fs *faults) remove(selected func(*fault, link) bool) {
 	*fs = slices.DeleteFunc(*fs, func(f *fault) bool {
-		maps.DeleteFunc(f.links, func(l link, _ bool) bool { return selected(f, l) })
+		maps.DeleteFunc(f.links, func(l link, _ effect) bool { return selected(f, l) })
 		return len(f.links) == 0
 	})
 }
 
 // removeNode heals the links of a node that leaves or restarts, except for faults injected with --keep.
 func (fs *faults) removeNode(node string) {
-	fs.remove(func(f *fault, l link) bool { return !f.IsKept && l.touches(node) })
+	fs.remove(func(f *fault, l link) bool { return !f.isKept && l.touches(node) })
 }
 
-// newFault parses a recorded fault and returns it with a command that injects it. Without --keep, nodes that aren't
-// running are left out, since restarting would heal their links anyway.
-func newFault(id uint64, text string, running []string) (f *fault, command string) {
-	f = &fault{Fault: history.ReadFault(text), id: id, links: make(map[link]bool)}
-	var sides [][]string
-	for _, side := range f.Sides {
-		names := strings.Fields(side)
-		if !f.IsKept {
-			names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(running, name) })
-		}
-		if len(names) > 0 {
-			sides = append(sides, names)
-		}
+// newFault returns a recorded fault and the commands that inject it. Without --keep, nodes that aren't running are left
+// out, since restarting would heal their links anyway.
+func newFault(id uint64, s shape.Shape, running []string) (f *fault, commands []string) {
+	// "partition" and "isolate" involve every running node, so a fault that spared some needs one command per link.
+	if !s.IsParsed && len(s.Sides) > 1 && len(s.Others(running)) > 0 {
+		s = shape.Shape{Kind: shape.LinkFault, Links: s.AllLinks(), IsKept: s.IsKept}
 	}
-	switch f.Name {
-	case "link":
-		command = text
-	case "pause", "isolate": // pausing a remote node only cuts its links
-		command = "isolate " + f.Target
+	keep := " --keep"
+	if !s.IsKept {
+		keep = ""
+		s = s.Among(running)
+	}
+	switch s.Kind {
+	case shape.LinkFault:
+		for _, l := range s.Links {
+			commands = append(commands, "link "+l.String()+keep)
+		}
+	case shape.Pause, shape.Isolation: // pausing a remote node only cuts its links
+		commands = []string{"isolate " + s.Node() + keep}
+		s.Sides = s.Sides[:1]
 	default:
-		for _, names := range sides {
-			command += " | " + strings.Join(names, " ")
+		var sides []string
+		for _, names := range s.Sides {
+			sides = append(sides, strings.Join(names, " "))
 		}
-		command = "partition" + strings.TrimPrefix(command, " |")
+		commands = []string{"partition " + strings.Join(sides, " | ") + keep}
 	}
-	if f.Name != "link" {
-		named := slices.Concat(sides...)
-		rest := slices.DeleteFunc(slices.Clone(running), func(name string) bool { return slices.Contains(named, name) })
-		sides = append(sides, rest)
-		if f.IsKept {
-			command += " --keep"
-		}
+	if s.Kind != shape.LinkFault {
+		s = s.WithSide(s.Others(running))
 	}
-	for i, from := range sides {
-		for j, to := range sides {
-			if i == j {
-				continue
-			}
-			if i < j || !f.IsOneWay {
-				f.addLinks(from, to)
-			}
-		}
+	f = &fault{id: id, isKept: s.IsKept, links: make(map[link]effect)}
+	for l, e := range s.Effects() {
+		f.links[link{l.From, l.To}] = effect{isCut: e.Stops(), isSlow: e.Drop > 0 || e.Delay > 0}
 	}
-	return f, command
-}
-
-func (f *fault) addLinks(from, to []string) {
-	for _, a := range from {
-		for _, b := range to {
-			f.links[link{a, b}] = true
-		}
-	}
+	return f, commands
 }
 
 // healArguments returns the arguments that make "heal" select exactly f's links.
 func (f *fault) healArguments() (args []string) {
 	for l := range f.links {
+		_, isTwoWay := f.links[link{l.to, l.from}]
 		switch {
-		case !f.links[link{l.to, l.from}]:
+		case !isTwoWay:
 			args = append(args, l.from+">"+l.to)
 		case l.from < l.to:
 			args = append(args, l.from+"<>"+l.to)

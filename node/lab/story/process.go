@@ -9,6 +9,7 @@ import (
 	"parking/lot/phrase"
 	"parking/node/core/replica"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 // A process is one run of a node.
@@ -40,13 +41,14 @@ func (p *process) add(r history.Record) *record {
 }
 
 // addAll appends h's records to p and indexes the changes among them. An Ended record goes to p.end instead.
-func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
+func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record, shapes shape.Index) {
 	commands := [...]string{
 		history.Entered: "track_entry",
 		history.Exited:  "track_exit",
 		history.Set:     "set",
 		history.Other:   "",
 	}
+	var heals shape.HealReader
 	for _, r := range h.Records.All() {
 		if r.Kind == history.Ended {
 			p.end = cmp.Or(p.end, &record{Record: *r, by: p})
@@ -54,10 +56,15 @@ func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
 		}
 		added := p.add(*r)
 		p.data = cmp.Or(r.Data(), p.data)
-		if id, command, ok := history.TypedFaultIn(r); ok {
+		if heal, ok := heals.Next(r); ok {
+			added.Record = history.Record{Kind: history.FaultBegan, Real: r.Real}
+			added.shape = &heal
+		} else if id, command, ok := shapes.Typed(r); ok {
 			added.Record = history.Record{Kind: history.FaultBegan, Real: r.Real, First: id, Text: command}
+			added.shape = new(shapes.Find(id, command))
 		} else if r.Kind == history.FaultBegan || r.Kind == history.FaultEnded {
 			added.Real = r.Real.Add(time.Nanosecond) // sort after the command, which has the same timestamp in virtual time
+			added.shape = new(shapes.Find(r.First, r.Text))
 		}
 		if r.Kind.IsChange() {
 			added.Text = commands[r.Kind]

@@ -6,6 +6,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 // A record is an annotated [history.Record], normalized as follows:
@@ -15,7 +16,8 @@ import (
 //   - A [history.TypedFault] becomes FaultBegan. First is the fault's ID, or 0 for "heal".
 type record struct {
 	history.Record
-	by *process // where the command was typed or the event occurred
+	by    *process     // where the command was typed or the event occurred
+	shape *shape.Shape // set for FaultBegan and FaultEnded
 
 	// The remaining fields apply to users' changes.
 	index    int       // its bit in a changeSet
@@ -41,8 +43,7 @@ func (r *record) isExit() bool { return strings.HasSuffix(r.Text, "exit") }
 
 // pauses reports whether r begins or ends a pause of node.
 func (r *record) pauses(node string) bool {
-	isFault := r.Kind == history.FaultBegan || r.Kind == history.FaultEnded
-	return isFault && strings.HasPrefix(r.Text+" ", "pause "+node+" ")
+	return r.shape != nil && r.shape.Kind == shape.Pause && r.shape.Node() == node
 }
 
 // step reconstructs r's command line, including the prompt.

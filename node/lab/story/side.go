@@ -1,6 +1,7 @@
 package story
 
 import (
+	"fmt"
 	"slices"
 )
 
@@ -105,7 +106,7 @@ func (t *teller) awaitMembers(all ...*process) {
 	for _, p := range all {
 		if p.hasStaleView && slices.Contains(p.side.hubs, p) {
 			p.hasStaleView = false
-			t.writeStep(p.at("await members %d%s", len(p.side.members), t.awaitTimeout()))
+			t.writeStep(p.at("await members %d%s", len(p.side.members), t.awaitTimeout(p.side)))
 		}
 	}
 }
@@ -121,7 +122,7 @@ func (t *teller) awaitChanges(s *side) {
 		return
 	}
 	t.awaitMembers(s.hubs[0])
-	t.writeStep(s.hubs[0].at("await converged%s", t.awaitTimeout()))
+	t.writeStep(s.hubs[0].at("await converged%s", t.awaitTimeout(s)))
 	for _, p := range s.members {
 		p.certain = all
 	}
@@ -137,10 +138,20 @@ func (t *teller) settle() {
 	}
 }
 
-// awaitTimeout returns an argument that extends "await" while faults are active. It stays under a step's 30s limit.
-func (t *teller) awaitTimeout() string {
+// awaitTimeout returns an argument that extends an "await" on s while faults are active. A node needs about two seconds
+// to give up on each peer that it can't reach, so large partitions get longer.
+func (t *teller) awaitTimeout(s *side) string {
+	const manyPeers, secondsPerPeer = 12, 5
 	if len(t.faults) == 0 {
 		return ""
 	}
-	return " 25s"
+	most := 0
+	for _, p := range s.members {
+		unreachable := slices.DeleteFunc(t.awake(), func(o *process) bool { return t.faults.connects(p, o) })
+		most = max(most, len(unreachable))
+	}
+	if most < manyPeers {
+		return " 25s"
+	}
+	return fmt.Sprintf(" %ds", most*secondsPerPeer)
 }

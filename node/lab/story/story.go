@@ -56,7 +56,7 @@ func Write(histories []history.History, running map[lot.Host]bool) (string, erro
 	if err != nil {
 		return "", err
 	}
-	t := newTeller(processes)
+	t := newTeller(processes, timeline)
 	t.WriteString(phrase.StoryTitle + timeline[0].Real.UTC().Format("2 January 2006, 15:04 UTC") + "\n\n")
 	for _, r := range timeline {
 		if err := t.tell(r); err != nil {

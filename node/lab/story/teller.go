@@ -10,6 +10,7 @@ import (
 	"parking/lot"
 	"parking/lot/phrase"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 // leaveTime is an upper bound on the duration of a graceful leave.
@@ -23,6 +24,7 @@ type teller struct {
 	script
 	changes
 	processes []*process // in start order
+	timeline  []*record
 	sides     []*side
 	group     map[string]bool // nodes that may be Raft voters
 
@@ -33,7 +35,7 @@ type teller struct {
 	gates map[lot.GateID]*process // each gate's latest owner in the original session
 }
 
-func newTeller(processes []*process) *teller {
+func newTeller(processes []*process, timeline []*record) *teller {
 	return &teller{
 		changes: changes{
 			vehicles: make(map[lot.Plate][]*record),
@@ -41,6 +43,7 @@ func newTeller(processes []*process) *teller {
 			initial:  make(map[string][]int),
 		},
 		processes:  processes,
+		timeline:   timeline,
 		group:      make(map[string]bool),
 		pauses:     make(map[uint64]*process),
 		toldFaults: make(map[uint64]bool),
@@ -53,8 +56,8 @@ func (t *teller) tell(r *record) error {
 	switch {
 	case r.Kind == history.Began:
 		t.start(r.by)
-	case r.Kind == history.FaultBegan && r.First == 0:
-		t.heal(r.by, strings.Fields(strings.TrimPrefix(r.Text, "heal")))
+	case r.Kind == history.FaultBegan && r.shape.Kind == shape.Heal:
+		return t.tellHeal(r)
 	case r.Kind == history.FaultBegan:
 		return t.beginFault(r)
 	case r.Kind == history.FaultEnded:

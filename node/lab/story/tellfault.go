@@ -1,25 +1,34 @@
 package story
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
-// beginFault writes the command that injects a fault. Several nodes record each fault, so duplicates are ignored.
+func errTruncated(what string) error {
+	return lot.Refuse(lot.Refused, "a story cannot repeat %s, because the histories have only the start of the command; "+
+		"restart all nodes with this version of parking to begin a new story", what)
+}
+
+// beginFault writes the commands that inject a fault. Several nodes record each fault, so duplicates are ignored.
 func (t *teller) beginFault(r *record) error {
 	isTold := t.toldFaults[r.First]
 	t.toldFaults[r.First] = true
-	if isTold || strings.HasSuffix(r.Text, history.Stalled) {
+	if isTold || r.shape.Kind == shape.Stall {
 		return nil
 	}
-	described := history.ReadFault(r.Text)
-	if described.Unnamed > 1 {
+	if r.shape.IsTruncated {
+		return errTruncated(fmt.Sprintf("the fault that begins with %.40q", r.Text))
+	}
+	if r.shape.Unnamed > 1 {
 		return lot.Refuse(lot.Refused, "a story cannot repeat the fault %q, because the histories do not name all its nodes", r.Text)
 	}
-	if p := t.find(described.Target); described.Name == "pause" && p != nil && !t.actsDuring(p, r.First) {
+	if p := t.find(r.shape.Node()); r.shape.Kind == shape.Pause && p != nil && !t.actsDuring(p, r.First) {
 		t.pause(p, r)
 		return nil
 	}
@@ -29,12 +38,12 @@ func (t *teller) beginFault(r *record) error {
 			running = append(running, p.Node)
 		}
 	}
-	f, command := newFault(r.First, r.Text, running)
+	f, commands := newFault(r.First, *r.shape, running)
 	prompt := t.pickPrompt(r.by)
 	if len(f.links) == 0 || prompt == nil {
 		return nil
 	}
-	t.writeFault(prompt, command)
+	t.writeFault(prompt, commands...)
 	t.faults = append(t.faults, f)
 	t.findSides()
 	return nil
@@ -61,12 +70,14 @@ func (t *teller) actsDuring(p *process, pause uint64) bool {
 	return false
 }
 
-// writeFault lets replication settle, then writes a command that injects a fault.
-func (t *teller) writeFault(prompt *process, command string) {
+// writeFault lets replication settle, then writes the commands that inject a fault.
+func (t *teller) writeFault(prompt *process, commands ...string) {
 	t.settle()
 	t.awaitMembers(prompt) // it must know the nodes in the command
 	t.beginParagraph("")
-	t.writeStep(prompt.at("%s", command))
+	for _, command := range commands {
+		t.writeStep(prompt.at("%s", command))
+	}
 }
 
 // pause writes a "pause" of p, provided that another node is awake to run it. It has no duration because a later step
@@ -93,9 +104,37 @@ func (t *teller) resume(p, prompt *process) {
 	}
 }
 
+// tellHeal repeats a typed heal. One whose targets are unknown is an error unless it ended every fault, in which case
+// endFault writes it.
+func (t *teller) tellHeal(r *record) error {
+	if !r.shape.IsTruncated {
+		t.heal(r.by, r.shape.Targets)
+		return nil
+	}
+	if slices.ContainsFunc(t.faults, func(f *fault) bool { return !t.endsRightAfter(f, r) }) {
+		return errTruncated(`a "heal" at ` + r.by.Node)
+	}
+	return nil
+}
+
+// endsRightAfter reports whether f ends after r and before the next command, start or exit.
+func (t *teller) endsRightAfter(f *fault, r *record) bool {
+	for _, next := range t.timeline[slices.Index(t.timeline, r)+1:] {
+		switch next.Kind {
+		case history.FaultEnded:
+			if next.First == f.id {
+				return true
+			}
+		case history.Began, history.Ended, history.FaultBegan, history.Answered:
+			return false
+		}
+	}
+	return false
+}
+
 // heal writes a "heal" if args match any faulty link. Like the real command, it also resumes the matching nodes.
 func (t *teller) heal(prompt *process, args []string) {
-	isSelected := func(_ *fault, l link) bool { return l.isIn(args) }
+	isSelected := func(_ *fault, l link) bool { return shape.Heals(args, l.from, l.to) }
 	if !t.faults.has(isSelected) {
 		return
 	}
@@ -140,7 +179,7 @@ func (t *teller) endFault(r *record) {
 	}
 	f := t.faults[i]
 	// Peers can record the effects of a leave before the leaving node records its exit.
-	endsByLeave := !f.IsKept && slices.ContainsFunc(t.processes, func(p *process) bool {
+	endsByLeave := !f.isKept && slices.ContainsFunc(t.processes, func(p *process) bool {
 		return p.leavesAfter(r) && faults{f}.has(func(_ *fault, l link) bool { return l.touches(p.Node) })
 	})
 	switch {

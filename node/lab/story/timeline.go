@@ -7,19 +7,21 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 )
 
 // readTimeline merges the histories into one timeline, corrected for clock skew. It returns the processes in start order.
 func readTimeline(histories []history.History, running map[lot.Host]bool) (all []*process, timeline []*record, err error) {
 	byHost := make(map[lot.Host]*process)
 	changes := make(changeIndex)
+	shapes := shape.NewIndex(histories)
 	for _, h := range histories {
 		if h.LoadedBy != (lot.Host{}) {
 			continue
 		}
 		p := &process{Host: h.Host, ledgerKind: h.Ledger}
 		p.add(history.Record{Kind: history.Began, Real: h.From})
-		p.addAll(h, changes)
+		p.addAll(h, changes, shapes)
 		if p.end == nil && !running[h.Host] {
 			p.end = &record{Record: history.Record{Kind: history.Ended, Real: h.LastSeen}, by: p}
 		}
@@ -28,7 +30,7 @@ func readTimeline(histories []history.History, running map[lot.Host]bool) (all [
 	}
 	for _, h := range histories {
 		if p := byHost[h.LoadedBy]; p != nil { // a script has no saved lot to load, so it types the entries
-			p.addAll(h, changes)
+			p.addAll(h, changes, shapes)
 		}
 	}
 	for _, p := range all {
