@@ -48,7 +48,7 @@ func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
 		t.Bus.Member.Attach(c.addMember),
 		attach(c, &t.Bus.Refusal, t.refusalEvent),
 		attach(c, &t.Bus.Gate, t.gateEvent),
-		attach(c, event.On[news.FaultChanged](t.Bus), faultEvent),
+		attach(c, event.On[news.FaultChanged](t.Bus), t.faultEventWithEffects),
 		attach(c, event.On[news.Typed](t.Bus), typedEvent),
 		attach(c, event.On[verdict.Report](t.Bus), verdictEvent),
 		attach(c, &t.Bus.Leaving, t.leavingEvent),

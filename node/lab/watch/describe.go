@@ -195,22 +195,6 @@ func (t *Tracer) leavingEvent(event.Leaving) *Event {
 	return &Event{Kind: KindLife, Turn: TurnLeaving, Life: lifeID(t.Self)}
 }
 
-// faultEvent converts f to a KindFault event or, for a pause, to a KindLife event about the paused node.
-func faultEvent(f news.FaultChanged) *Event {
-	isOver := f.Transition == news.Healed
-	switch {
-	case f.Pauses == "":
-		isActive := !isOver || f.Part != ""
-		return &Event{Kind: KindFault, ID: faultID(f.ID), What: f.What, By: f.By, Cut: f.Cut, On: &isActive}
-	case !isOver:
-		return &Event{Kind: KindLife, Turn: TurnPaused, Node: f.Pauses}
-	case f.Replaced || f.Reason != "": // the process didn't resume: it was paused again, or exited
-		return nil
-	default:
-		return &Event{Kind: KindLife, Turn: TurnResumed, Node: f.Pauses}
-	}
-}
-
 // mergeGateEvents coalesces consecutive gate events with the same On and Why.
 func mergeGateEvents(events []*Event) (joined []*Event) {
 	for _, e := range events {

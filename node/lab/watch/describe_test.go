@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/event"
@@ -179,8 +181,13 @@ func TestSnapshotHasEachFault(t *testing.T) {
 	c, stop := n.listen(t.Context())
 	defer stop()
 	_, e := n.snapshot(c)
-	want := []FaultState{{ID: 1, What: "isolate gary", Cut: []string{"larry>gary"}}, {ID: 2, What: "pause gary", Pauses: "gary"}, {ID: 3, What: "clock gary"}}
-	if !reflect.DeepEqual(e.Faults, want) {
-		t.Errorf("the snapshot has the faults %+v, want %+v", e.Faults, want)
+	links := []faultLink{{From: "larry", To: "gary"}, {From: "larry", To: "moe", Delay: 1e-6}}
+	want := []FaultState{
+		{ID: 1, What: "isolate gary", Cut: []string{"larry>gary"}, Effects: &faultEffects{Links: links}},
+		{ID: 2, What: "pause gary", Pauses: "gary", Effects: &faultEffects{Pauses: "gary"}},
+		{ID: 3, What: "clock gary", Effects: &faultEffects{}},
+	}
+	if diff := cmp.Diff(want, e.Faults); diff != "" {
+		t.Errorf("the snapshot's faults (-want +got):\n%s", diff)
 	}
 }

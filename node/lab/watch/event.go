@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 
 	"parking/lot"
+	"parking/node/lab/internal/shape"
 	"parking/node/lab/verdict"
 	"parking/node/member"
 )
@@ -27,7 +28,7 @@ const (
 	KindLost     = "lost"     // To, Dots, Fault
 	KindGate     = "gate"     // Gates, On, Why
 	KindMember   = "member"   // Of, Turn, Why
-	KindFault    = "fault"    // ID, On, What, By, Cut
+	KindFault    = "fault"    // ID, On, What, By, Cut, Effects
 	KindRefused  = "refused"  // Plate, Gate, Why, For; Count if aggregated
 	KindCommand  = "command"  // Line, OK, Answer, Sent
 	KindVerdict  = "verdict"  // Outcome, Checks
@@ -91,6 +92,8 @@ type Event struct {
 	What  string       `json:"what,omitempty"`  // the command that injected the fault
 	Cut   []string     `json:"cut,omitempty"`   // the links that the fault cuts, such as larry>gary
 
+	Effects *faultEffects `json:"effects,omitempty"` // what else an active fault does
+
 	Plate  lot.Plate  `json:"plate,omitempty"`
 	Gate   lot.GateID `json:"gate,omitempty"`
 	For    string     `json:"for,omitempty"`   // the node where the refused command was typed
@@ -106,6 +109,8 @@ type Event struct {
 
 	// complete, if non-nil, fills in fields that a bus listener can't afford to compute. The tracer calls it before sending.
 	complete func(*Event)
+	// shape is set for a fault or heal that was replayed from a history.
+	shape *shape.Shape
 
 	Slide *Slide `json:"slide,omitempty"` // also set in snapshots while a session is playing
 
@@ -179,6 +184,22 @@ type FaultState struct {
 	What   string   `json:"what"`
 	Cut    []string `json:"cut"`
 	Pauses string   `json:"pauses,omitempty"` // the paused node, if any
+
+	Effects *faultEffects `json:"effects,omitempty"`
+}
+
+// faultEffects describes a fault beyond the links that it cuts.
+type faultEffects struct {
+	Keep   bool        `json:"keep,omitempty"`   // it survives restarts
+	Pauses string      `json:"pauses,omitempty"` // the node that "pause" named, even if that only cut its links
+	Links  []faultLink `json:"links,omitempty"`  // empty if the fault just splits nodes into sides
+}
+
+type faultLink struct {
+	From  string  `json:"from"`
+	To    string  `json:"to"`
+	Both  bool    `json:"both,omitempty"`  // the opposite direction has the same effect
+	Delay float64 `json:"delay,omitempty"` // in milliseconds
 }
 
 // encode returns e as newline-terminated JSON.

@@ -8,7 +8,6 @@ import (
 
 	"parking/lot"
 	"parking/node/event"
-	"parking/node/lab/history"
 )
 
 // maxPast caps the events backfilled from the histories.
@@ -40,7 +39,9 @@ func (h *Hub) loadPast(ctx context.Context) {
 		return wasStreamed || e.At > millis(h.opened)
 	})
 	if len(past) > 0 {
-		past = append(past, lifeEvents(h.merger.checkpoints[0].snapshot)...)
+		present := h.merger.checkpoints[0].snapshot
+		addPresentCuts(past, present)
+		past = append(past, lifeEvents(present)...)
 		past = describePast(h.From, past, since)
 	}
 	h.merger.setPast(past)
@@ -49,10 +50,10 @@ func (h *Hub) loadPast(ctx context.Context) {
 
 // A clusterState is the state of the cluster at some point in the past, built by applying events in time order.
 type clusterState struct {
-	nodes      map[string]*NodeState   // running nodes only
-	owners     map[lot.GateID]string   // the last node to start each gate
-	departures map[[2]string]string    // how a peer was seen to go, such as "larry failed", by {observer, peer}
-	faults     map[FaultID]*FaultState // active faults
+	nodes      map[string]*NodeState  // running nodes only
+	owners     map[lot.GateID]string  // the last node to start each gate
+	departures map[[2]string]string   // how a peer was seen to go, such as "larry failed", by {observer, peer}
+	faults     map[FaultID]*pastFault // active faults
 }
 
 // describePast turns replayed events into a stream: a snapshot followed by up to maxPast events. The input may have gaps
@@ -63,16 +64,21 @@ func describePast(from string, all []*Event, since Millis) []*Event {
 		nodes:      make(map[string]*NodeState),
 		owners:     make(map[lot.GateID]string),
 		departures: make(map[[2]string]string),
-		faults:     make(map[FaultID]*FaultState),
+		faults:     make(map[FaultID]*pastFault),
 	}
 	var past []*Event
 	for i, e := range all {
 		if len(past) == 0 && i >= len(all)-maxPast && e.At >= since {
 			past = append(past, c.snapshot(from, e.At))
 		}
-		isNew := c.apply(e)
-		if isNew && len(past) > 0 {
-			past = append(past, e)
+		var events []*Event
+		if e.Kind == kindHeal {
+			events = c.applyHeal(e)
+		} else if isNew := c.apply(e); isNew {
+			events = []*Event{e}
+		}
+		if len(past) > 0 {
+			past = append(past, events...)
 		}
 	}
 	return past
@@ -93,7 +99,7 @@ func (c *clusterState) snapshot(from string, at Millis) *Event {
 		e.Nodes = append(e.Nodes, n)
 	}
 	for _, f := range c.faults {
-		e.Faults = append(e.Faults, *f)
+		e.Faults = append(e.Faults, f.FaultState)
 	}
 	return e
 }
@@ -155,58 +161,6 @@ func (c *clusterState) apply(e *Event) (isNew bool) {
 		return c.applyFault(e)
 	}
 	return true
-}
-
-// applyFault is apply for KindFault. It fills in the cut links, or rewrites a pause as a KindLife event.
-func (c *clusterState) applyFault(e *Event) (isNew bool) {
-	f := c.faults[e.ID]
-	wasActive := f != nil
-	if *e.On == wasActive {
-		return false
-	}
-	if f == nil {
-		f = c.newFault(e.ID, e.What)
-		c.faults[e.ID] = f
-	} else {
-		delete(c.faults, e.ID)
-	}
-	if f.Pauses == "" {
-		e.What = f.What
-		e.Cut = f.Cut
-		return true
-	}
-	n := c.nodes[f.Pauses]
-	if n == nil {
-		return false // it died while paused
-	}
-	turn := TurnResumed
-	if *e.On {
-		turn = TurnPaused
-	}
-	n.State = stateAfter[turn]
-	*e = Event{Kind: KindLife, At: e.At, Node: n.Name, Turn: turn}
-	return true
-}
-
-func (c *clusterState) newFault(id FaultID, what string) *FaultState {
-	parsed := history.ReadFault(what)
-	state := &FaultState{ID: id, What: what, Cut: []string{}}
-	if parsed.Name == "pause" {
-		state.Pauses = parsed.Target
-		return state
-	}
-	for from := range c.nodes {
-		for to := range c.nodes {
-			if !parsed.IsCut || !parsed.Separates(from, to) {
-				continue
-			}
-			if !parsed.IsOneWay || parsed.Sides[0] == from {
-				state.Cut = append(state.Cut, from+">"+to)
-			}
-		}
-	}
-	slices.Sort(state.Cut)
-	return state
 }
 
 // lifeEvents returns a transition for each node that snapshot shows as paused, unheard or dead.

@@ -13,6 +13,7 @@ import (
 	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 	"parking/node/lab/testkit"
 )
 
@@ -110,7 +111,7 @@ func TestPastCompletesEvents(t *testing.T) {
 		return &e
 	}
 	fault := func(node string, id FaultID, on bool, what string) *Event {
-		return event(node, Event{Kind: KindFault, ID: id, On: &on, What: what})
+		return event(node, Event{Kind: KindFault, ID: id, On: &on, What: what, shape: new(shape.Parse(what))})
 	}
 	var all []*Event
 	for _, name := range []string{"larry", "gary", "harry"} {

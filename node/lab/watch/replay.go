@@ -17,6 +17,7 @@ import (
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
+	"parking/node/lab/internal/shape"
 	"parking/node/member"
 )
 
@@ -46,6 +47,8 @@ type replayedProcess struct {
 	made        []crdt.Mutation               // the process's own mutations; made[i] has sequence number i+1
 	madeAt      []Millis                      // parallel to made
 	at          Millis                        // timestamp for new events; never decreases
+	shapes      shape.Index                   // shared by all processes
+	heals       shape.HealReader
 	vehicles    crdt.Digest
 	spaces      lot.Spaces
 	skippedAt   Millis // time of the last change skipped because of replay.since; 0 once flushed
@@ -68,6 +71,7 @@ func replayHistories(
 		return nil, 0, fmt.Errorf("%w: %d", errManyChanges, changes)
 	}
 	r := replay{processes: make(map[lot.Host]*replayedProcess), since: replayCutoff(histories)}
+	shapes := shape.NewIndex(histories)
 	for _, h := range histories {
 		next, stop := iter.Pull2(h.Records.All())
 		defer stop()
@@ -75,6 +79,7 @@ func replayHistories(
 			isRaft:      h.Ledger != replica.DefaultLedger,
 			isSynthetic: h.LoadedBy != lot.Host{},
 			at:          millis(h.From),
+			shapes:      shapes,
 		}
 		p.next = func() (history.Record, bool) {
 			if _, record, ok := next(); ok {
@@ -318,10 +323,13 @@ func (p *replayedProcess) describeRecord(r *history.Record) *Event {
 			return p.gateEvent(event.Gate{Gate: r.Gate, Transition: transition})
 		}
 	case history.FaultBegan, history.FaultEnded:
-		if !strings.HasSuffix(r.Text, history.Stalled) {
-			return &Event{Kind: KindFault, ID: faultID(r.First), On: new(r.Kind == history.FaultBegan), What: r.Text}
+		if s := p.shapes.Find(r.First, r.Text); s.Kind != shape.Stall {
+			return &Event{Kind: KindFault, ID: faultID(r.First), On: new(r.Kind == history.FaultBegan), What: r.Text, shape: &s}
 		}
 	case history.Member:
+		if heal, ok := p.heals.Next(r); ok && len(heal.Targets) > 0 {
+			return &Event{Kind: kindHeal, shape: &heal}
+		}
 		status, reason, _ := strings.Cut(r.Text, " (")
 		turns := map[string]event.Transition{
 			string(member.Alive):  event.Joined,

@@ -63,7 +63,7 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	node.Seen = dotRanges(seen)
 	e = &Event{Kind: KindSnapshot, At: millis(at), Node: t.Self.Node, From: t.Self.Node, Part: true}
 	for _, f := range t.Faults() {
-		state := FaultState{ID: faultID(f.ID), What: f.What, Cut: f.Cut()}
+		state := FaultState{ID: faultID(f.ID), What: f.What, Cut: f.Cut(), Effects: effectsOf(f)}
 		if f.Stops {
 			state.Pauses = f.Node
 		}

@@ -118,6 +118,7 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 				return err
 			}
 			e.shiftTimes(-offset)
+			e.inferEffects()
 		}
 		h.addEvents(s.Host, commits.reorder(events), now)
 		return nil

@@ -1,6 +1,7 @@
 // Failure detection. The first part of a lesson shows a probe that succeeds, and so does an action without a fault. Each part shows
 // the first probe that fails although its sender can ask another node for help, and what follows: the indirect probe, the
 // suspicion, and its refutation.
+import { findLink } from '../page/slowlinks.js';
 import { Rounds } from './rounds.js';
 
 /** @typedef {import('./rounds.js').Part} Part */
@@ -59,7 +60,7 @@ export class Probes extends Rounds {
     const { history } = this, faults = [...history.faults.values()];
     // A fault that has ended belongs to an earlier part. A slow node's probes fail, too, but the lesson is about the others.
     const isTelling = faults.some(fault => fault.from < history.scale.position(probe?.sent)) &&
-      !faults.some(fault => fault.what.includes(`${from}>${to}`));
+      !faults.some(fault => findLink(fault, from, to));
     if (m.isLost || probe?.seq !== m.seq || !isTelling || !this.isFirst('failure')) return;
     Object.assign(this, { request: m, indirect: undefined });
     this.time(this.draw(probe, 'probe', [`${from} probed ${node}.`]));

@@ -109,7 +109,7 @@ export class Headlines {
     // If why is empty, the other node has only not answered. Then it can still run.
     if (turn !== 'failed' || why || !this.history.running().some(n => n.name === of)) return;
     // In a browser tab, or on another host, pause only cuts a node off. A node that stands still would believe nothing.
-    if ([...this.history.faults.values()].some(fault => fault.what.split(' ', 2).join(' ') === `pause ${node}`)) return;
+    if ([...this.history.faults.values()].some(fault => fault.pauses === node)) return;
     this.doubts.add(pair);
     if (!this.showsResult) this.addReport(x, at, 1, 'doubt', of, { node });
   }

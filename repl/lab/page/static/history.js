@@ -176,12 +176,12 @@ export class History {
   replaceFaults({ part, faults }, x) {
     const found = faults ?? [];
     if (!part) for (const id of this.faults.keys()) if (!found.some(f => f.id === id)) this.fault({ kind: 'fault', id, on: false }, x);
-    for (const { id, what, cut, pauses } of found) {
+    for (const { id, what, cut, pauses, effects } of found) {
       const links = cut ?? [], known = this.faults.get(id);
       // A paused process is a state of its node, and no fault of the network.
       if (pauses && this.node(pauses).now.state === 'unheard') this.addNode(pauses).set(x, { state: 'paused' });
       // A heal can end a part of a fault.
-      if (!pauses && (!known || links.length < known.cut.size)) this.fault({ kind: 'fault', id, on: true, what, cut: links }, x);
+      if (!pauses && (!known || links.length < known.cut.size)) this.fault({ kind: 'fault', id, on: true, what, cut: links, effects }, x);
     }
   }
 
@@ -310,12 +310,13 @@ export class History {
     if (old) {
       old.to = x;
       // In a tab, a pause is a cut. Its end must not hide what the node has done meanwhile.
-      const isRoutine = old.what?.startsWith('pause ') && this.headlines.showsResult;
+      const isRoutine = old.pauses && this.headlines.showsResult;
       if (!event.on && !isRoutine) this.headlines.add(x, old.cut.size ? 4 : 2, 'heal', old);
     }
     this.faults.delete(event.id);
     if (event.on) {
-      const fault = { from: x, to: Infinity, what: event.what, by: event.by, cut: new Set(event.cut ?? []) };
+      const { keep, pauses, links = [] } = event.effects ?? {};
+      const fault = { from: x, to: Infinity, what: event.what, by: event.by, cut: new Set(event.cut ?? []), keep, pauses, links };
       this.faults.set(event.id, fault);
       this.allFaults.push(fault);
       this.act(x);

@@ -152,7 +152,7 @@ export class Sentences {
     return [`A message from ${node} to ${nodeNames(to)} was lost: ${subjects(this.changes(dots))}.`, fault && `Cause: ${fault.what}`];
   }
 
-  fault({ what, cut, by, from }) {
+  fault({ what, cut, by, from, keep }) {
     if (!cut.size) return [`A fault is active: ${what}.`, by && `The command came from ${by}.`];
     const inForce = new Set(this.history.allFaults.flatMap(fault => fault.from <= from && from < fault.to ? [...fault.cut] : []));
     const names = this.history.running(from).map(node => node.name), parts = sides(names, inForce);
@@ -161,7 +161,7 @@ export class Sentences {
       : names.length > 2 ? 'Other nodes can still relay the messages.' : '';
     const effect = parts.length > 1 ? this.explainSides(parts, from) : detour;
     const links = parts.length > 1 ? inForce : cut;
-    return [describeCut(names, links), what.includes(' --keep') ? `${effect} The cut survives restarts.`.trim() : effect];
+    return [describeCut(names, links), keep ? `${effect} The cut survives restarts.`.trim() : effect];
   }
 
   /** Says which sides of a divided network can go on. With a replicated log, a side needs a majority for that. */

@@ -2,21 +2,23 @@
 import { FADE } from './pen.js';
 
 /** @typedef {import('./arrowlabels.js').Diagram} Diagram */
+/** @typedef {{from: string, to: string, both?: boolean, delay?: number}} Link one of a fault's links, with its delay in ms */
 
-const DELAY = /^link ([\w-]+)(<?>)([\w-]+) .*delay (\S*[1-9]\S*)/;
-
-/** @type {(fault: {what?: string}) => {from: string, to: string, isBoth: boolean, delay: string} | null} */
-function readDelay({ what = '' }) {
-  const [match, from, sign, to, delay] = DELAY.exec(what) ?? [];
-  return match ? { from, to, isBoth: sign === '<>', delay } : null;
+/** @type {(fault: Record<string, any>, from: string, to: string) => Link | undefined} Finds a fault's link in one direction. */
+export function findLink({ links }, from, to) {
+  return links.find((/** @type {Link} */ link) => link.from === from && link.to === to || link.both && link.from === to && link.to === from);
 }
 
 /** @type {(diagram: Diagram, arrow: Record<string, any>) => boolean} Reports whether a message was sent over a slow link. */
 export function isSlow({ history }, { from, to, start }) {
-  return history.allFaults.some((/** @type {Record<string, any>} */ fault) => {
-    const link = fault.from <= start && start < fault.to && readDelay(fault);
-    return link && (link.from === from && link.to === to || link.isBoth && link.from === to && link.to === from);
-  });
+  return history.allFaults.some((/** @type {Record<string, any>} */ fault) =>
+    fault.from <= start && start < fault.to && findLink(fault, from, to)?.delay);
+}
+
+/** @type {(link: Link) => string} */
+function describeDelay({ from, to, both, delay = 0 }) {
+  const duration = delay < 1000 ? `${delay}ms` : `${Math.round(delay) / 1000}s`;
+  return `${from} ${both ? '↔' : '→'} ${to} +${duration}`;
 }
 
 /**
@@ -28,13 +30,15 @@ export function drawSlowLinks(diagram, cuts) {
   /** @type {Map<number, string[]>} the delays in force, by the height of their line */
   const active = new Map();
   for (const { period: fault, left, right } of diagram.periods(diagram.history.allFaults)) {
-    const link = readDelay(fault), from = rows.get(link?.from), to = rows.get(link?.to);
-    if (!link || !from || !to || from.index === to.index) continue;
-    const [above, below] = view.rows.slice(from.index < to.index ? to.index - 1 : to.index);
-    const y = (above.top + above.height + below.top) / 2, text = `${link.from} ${link.isBoth ? '↔' : '→'} ${link.to} +${link.delay}`;
-    targets.addArea('fault', fault, left, y - 8, right, y + 8);
-    pen.line(left, y, right, y, { colour: style.colour, width: 4, dash: [2, 5] });
-    if (fault.to > view.position && view.density !== 'slim') active.set(y, [...active.get(y) ?? [], text]);
+    for (const link of fault.links) {
+      const from = rows.get(link.from), to = rows.get(link.to);
+      if (!link.delay || !from || !to || from.index === to.index) continue;
+      const [above, below] = view.rows.slice(from.index < to.index ? to.index - 1 : to.index);
+      const y = (above.top + above.height + below.top) / 2;
+      targets.addArea('fault', fault, left, y - 8, right, y + 8);
+      pen.line(left, y, right, y, { colour: style.colour, width: 4, dash: [2, 5] });
+      if (fault.to > view.position && view.density !== 'slim') active.set(y, [...active.get(y) ?? [], describeDelay(link)]);
+    }
   }
   // A label goes between the cards, clear of the arrows, unless a cut's label is there.
   for (const [y, delays] of active) {

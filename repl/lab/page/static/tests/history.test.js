@@ -96,7 +96,7 @@ test('headline: a node believes that another one has failed only while it does n
 
 test('headline: what a node believes while pause cuts it off is no news', () => {
   const c = new Cluster(['larry', 'gary']);
-  c.add({ kind: 'fault', id: '1', on: true, what: 'pause larry 5s', cut: ['larry>gary', 'gary>larry'] });
+  c.add({ kind: 'fault', id: '1', on: true, what: 'pause larry 5s', effects: { pauses: 'larry' }, cut: ['larry>gary', 'gary>larry'] });
   c.add({ kind: 'member', node: 'gary', of: 'larry', turn: 'failed', after: 5000 });
   const x = c.add({ kind: 'member', node: 'larry', of: 'gary', turn: 'failed', after: 5000 });
   equal(c.history.headlines.at(x).what, 'gary believes that larry has failed.', 'the headline');

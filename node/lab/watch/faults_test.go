@@ -1,0 +1,71 @@
+package watch
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"parking/node/event/news"
+	"parking/node/lab/fault"
+	"parking/node/lab/internal/shape"
+)
+
+func TestEffectsComeFromLinks(t *testing.T) {
+	n := newTestNode("larry")
+	c, stop := n.listen(t.Context())
+	defer stop()
+	links := map[fault.Link]fault.Effect{{From: "larry", To: "gary"}: {Delay: time.Second}}
+	n.Links.Add(fault.Fault{ID: 7, What: "slow uplink", Links: links, Keep: true})
+
+	n.emit(news.FaultChanged{Transition: news.Injected, ID: 7, What: "slow uplink"})
+	e := c.takeBatch().events[0]
+	e.inferEffects()
+
+	want := &faultEffects{Keep: true, Links: []faultLink{{From: "larry", To: "gary", Delay: 1000}}}
+	if diff := cmp.Diff(want, e.Effects); diff != "" {
+		t.Errorf("effects of a fault with a free description (-want +got):\n%s", diff)
+	}
+}
+
+func TestEffectsFromOldNodes(t *testing.T) {
+	for what, want := range map[string]*faultEffects{
+		"pause gary 5s":                 {Pauses: "gary"},
+		"partition larry | gary --keep": {Keep: true},
+		"link a<>b delay 0.3s --keep":   {Keep: true, Links: []faultLink{{From: "a", To: "b", Both: true, Delay: 300}}},
+		"clock gary +5m":                {},
+	} {
+		e := &Event{Kind: KindFault, On: new(true), What: what}
+		snapshot := &Event{Kind: KindSnapshot, Faults: []FaultState{{What: what}}}
+
+		e.inferEffects()
+		snapshot.inferEffects()
+
+		if diff := cmp.Diff(want, e.Effects); diff != "" {
+			t.Errorf("effects of %q in an event (-want +got):\n%s", what, diff)
+		}
+		if diff := cmp.Diff(want, snapshot.Faults[0].Effects); diff != "" {
+			t.Errorf("effects of %q in a snapshot (-want +got):\n%s", what, diff)
+		}
+	}
+}
+
+// If an old history doesn't say who was on which side, the past shows only the links that are known to be still cut.
+func TestPastOfAbbreviatedPartition(t *testing.T) {
+	for _, want := range [][]string{nil, {"a>b", "b>a"}} {
+		var all []*Event
+		for _, name := range []string{"a", "b", "c"} {
+			all = append(all, &Event{Kind: KindLife, Turn: TurnStarted, Node: name})
+		}
+		s := shape.Parse("partition a and 4 more | b and 4 more | c")
+		all = append(all, &Event{Kind: KindFault, Node: "a", ID: 1, On: new(true), shape: &s})
+
+		addPresentCuts(all, &Event{Faults: []FaultState{{ID: 1, Cut: want}}})
+		past := describePast("a", all, 0)
+
+		if got := past[len(past)-1].Cut; !slices.Equal(got, want) {
+			t.Errorf("replaying an abbreviated partition: the past cuts %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+import test from 'node:test';
+import { isSlow } from '../slowlinks.js';
+import { Cluster, equal } from './cluster.js';
+
+test('effects: a link is slow if the fault delays it, whatever the description says', () => {
+  const c = new Cluster(['a', 'b', 'b1']);
+  const links = [{ from: 'a', to: 'b1', both: true, delay: 300 }, { from: 'b', to: 'a', delay: 5 }, { from: 'b', to: 'b1' }];
+  const start = c.add({ kind: 'fault', id: '1', on: true, what: 'link a>b delay 1s', effects: { links } });
+
+  const slow = ['a>b', 'a>b1', 'b>a', 'b>b1', 'b1>a'].filter(link => {
+    const [from, to] = link.split('>');
+    return isSlow(c, { from, to, start });
+  });
+
+  equal(slow, ['a>b1', 'b>a', 'b1>a'], 'the slow links');
+});
+
+test('effects: only a kept cut is said to survive restarts', () => {
+  for (const [what, keep] of [['rack failure', true], ['a cut without --keep', false]]) {
+    const c = new Cluster(['a', 'b']);
+
+    const x = c.add({ kind: 'fault', id: '1', on: true, what, cut: ['a>b', 'b>a'], effects: { keep } });
+
+    equal(c.history.headlines.at(x).more.includes('survives restarts'), keep, `whether "${what}" survives restarts`);
+  }
+});
