@@ -81,3 +81,21 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 		c.wantLine("larry> await members 1 " + want)
 	}
 }
+
+// When one node bridges two large sides, they may never converge, so a story that waited for it would fail.
+func TestLargeBridgedPartitionIsNotAwaited(t *testing.T) {
+	c := newCluster(t)
+	larry := c.start("larry", 0, 100)
+	for i := range 20 {
+		c.start(fmt.Sprint("node", i), 0, 0)
+	}
+	larry.cut("partition larry node0 node1 | node2 and 17 more")
+	larry.add(history.TypedFault(larry.host, 0, "heal larry"))
+	larry.types("track_entry", "A", 1)
+
+	story, err := Write(c.evidence())
+
+	if err != nil || strings.Contains(story, "await converged") {
+		t.Errorf("writing the story: got %v and\n%s\nwant a story that doesn't await convergence", err, story)
+	}
+}

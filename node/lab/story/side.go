@@ -8,6 +8,9 @@ import (
 // maxVoters mirrors the limit on a Raft group's voters.
 const maxVoters = 5
 
+// manyPeers is the number of unreachable peers from which a node's view may take over 25 seconds to settle.
+const manyPeers = 12
+
 // A side is one side of a partition: a connected component of the awake processes.
 type side struct {
 	members []*process
@@ -43,6 +46,9 @@ func (t *teller) findSides() {
 		s.hubs = slices.DeleteFunc(slices.Clone(s.members), func(p *process) bool {
 			return slices.ContainsFunc(s.members, func(o *process) bool { return t.faults.impairs(p, o) })
 		})
+		if t.mostUnreachable(s, s.members) >= manyPeers {
+			s.hubs = nil // most indirect probes fail, so even a hub's view flaps and gates keep moving
+		}
 	}
 	t.propagate()
 }
@@ -141,17 +147,21 @@ func (t *teller) settle() {
 // awaitTimeout returns an argument that extends an "await" on s while faults are active. A node needs about two seconds
 // to give up on each peer that it can't reach, so large partitions get longer.
 func (t *teller) awaitTimeout(s *side) string {
-	const manyPeers, secondsPerPeer = 12, 5
+	const secondsPerPeer = 5
 	if len(t.faults) == 0 {
 		return ""
 	}
-	most := 0
+	if most := t.mostUnreachable(s, t.awake()); most >= manyPeers {
+		return fmt.Sprintf(" %ds", most*secondsPerPeer)
+	}
+	return " 25s"
+}
+
+// mostUnreachable returns the largest number of peers that any one member of s is cut off from.
+func (t *teller) mostUnreachable(s *side, peers []*process) (most int) {
 	for _, p := range s.members {
-		unreachable := slices.DeleteFunc(t.awake(), func(o *process) bool { return t.faults.connects(p, o) })
+		unreachable := slices.DeleteFunc(slices.Clone(peers), func(o *process) bool { return t.faults.connects(p, o) })
 		most = max(most, len(unreachable))
 	}
-	if most < manyPeers {
-		return " 25s"
-	}
-	return fmt.Sprintf(" %ds", most*secondsPerPeer)
+	return most
 }
