@@ -126,7 +126,9 @@ func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, filter vehicleFi
 	taken := fmt.Sprintf("%d of %d taken%s", r.Spaces.Taken, r.Spaces.Total, c.paintWarning(describeExcess(r.Spaces)))
 	name := r.Ledger + " on " + c.paintNode(c.node.Name())
 	line := []string{name, "digest " + r.Digest.String()}
-	line = append(line, c.compareDigests()...)
+	for _, peers := range c.compareDigests() {
+		line = append(line, Wrap(peers, 2, c.Width)) // Line only wraps between parts
+	}
 	line = append(line, taken)
 	if filter.allowStale && r.Ledger == node.RaftLedger {
 		line = append(line, fmt.Sprintf("as of %.1f s ago", r.Age.Seconds()))

@@ -2,6 +2,7 @@ package repl
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -20,12 +21,18 @@ func (w *columnWidths) widen(cells []string) {
 	}
 }
 
-// renderRow pads cells to widths. Only the last column wraps.
+// renderRow pads cells to widths. Only the last column wraps. A cell that doesn't fit on the screen starts an indented
+// continuation line.
 func (o Options) renderRow(widths columnWidths, cells []string) string {
 	const before, between = " ", "   "
+	const continuation = "     "
 	line := before
 	indent := len(before)
 	for i, s := range cells {
+		if indent > len(continuation) && !o.cellFits(s, indent, widths[i:]) {
+			line = strings.TrimRight(line, " \n") + "\n" + continuation
+			indent = len(continuation)
+		}
 		if i == len(widths)-1 {
 			line += Wrap(s, indent, o.Width)
 			break
@@ -33,7 +40,32 @@ func (o Options) renderRow(widths columnWidths, cells []string) string {
 		line += text.Pad(s, widths[i], ' ') + between
 		indent += widths[i] + len(between)
 	}
-	return strings.TrimRight(line, " ") + "\n"
+	return strings.TrimRight(line, " \n") + "\n"
+}
+
+// nameWord matches a word that may be a node or replica name. Other long words, such as paths, may break anywhere.
+var nameWord = regexp.MustCompile(`^[a-z0-9-]{1,32}(/[0-9a-f]{4})?[,;]?$`)
+
+// cellFits reports whether s can start at indent without overflowing the screen or breaking a name. remaining holds the
+// widths of its column and of those to the right.
+func (o Options) cellFits(s string, indent int, remaining columnWidths) bool {
+	if o.Width == 0 {
+		return true
+	}
+	room := o.Width - indent
+	width := max(remaining[0], text.StringWidthWithoutEscSequences(s)) // "read" doesn't measure its last column
+	if width <= room {
+		return true
+	}
+	if len(remaining) > 1 || width <= minRoom {
+		return false // the column doesn't wrap, so it moves in every row and stays under its heading
+	}
+	for word := range strings.FieldsSeq(text.StripEscape(s)) {
+		if len(word) > room && nameWord.MatchString(word) {
+			return false
+		}
+	}
+	return text.LongestLineLen(Wrap(s, 0, max(room, minRoom))) <= room
 }
 
 // RenderTable aligns rows in columns under an optional header.
@@ -52,10 +84,12 @@ func (o Options) RenderTable(header []string, rows [][]string) string {
 	return b.String()
 }
 
+// minRoom is the narrowest column that [Wrap] produces, even if that overflows the screen.
+const minRoom = 16
+
 // Wrap word-wraps s to width columns, or not at all if width is 0. It assumes that the first line starts at column
 // indent, and indents the others to match.
 func Wrap(s string, indent, width int) string {
-	const minRoom = 16 // overflow the screen rather than wrap any narrower
 	room := max(width-indent, minRoom)
 	if width == 0 || text.StringWidthWithoutEscSequences(s) <= room {
 		return s
