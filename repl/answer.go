@@ -103,7 +103,7 @@ func plainCell(name string, value any, title string) cell {
 
 // answerList renders rows both as a table and as a JSON array under the key name. For a visible column without a
 // heading, use the title " ".
-func (c *call) answerList(name string, rows [][]cell) answer {
+func (o Options) answerList(name string, rows [][]cell) answer {
 	var header []string
 	var texts [][]string
 	for _, cells := range rows {
@@ -117,7 +117,7 @@ func (c *call) answerList(name string, rows [][]cell) answer {
 		}
 		texts = append(texts, row)
 	}
-	return answer{object{{name, mapSlice(rows, documentOf)}}, c.RenderTable(header, texts)}
+	return answer{object{{name, mapSlice(rows, documentOf)}}, o.RenderTable(header, texts)}
 }
 
 func documentOf(cells []cell) object { return mapSlice(cells, func(x cell) field { return x.field }) }

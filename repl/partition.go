@@ -119,7 +119,8 @@ func joinSides(sides [][]string) string {
 	return strings.Join(mapSlice(sides, func(names []string) string { return strings.Join(names, " ") }), " | ")
 }
 
-// maxFaultText is the wire limit on a fault's description, in bytes.
+// maxFaultText is the length in bytes above which a partition's description is abbreviated. It isn't the wire limit,
+// which is 300, but stored sessions expect the descriptions that it produces.
 const maxFaultText = 80
 
 // shortenSides is like joinSides, but above limit bytes it abbreviates large sides to "node-1 and 29 more". The result
