@@ -130,8 +130,38 @@ globalThis.observer = {
     return [...document.querySelectorAll('header *, main *, #deck *, #prompt *')].filter(element => {
       if (getComputedStyle(element).overflowX === 'visible' || !element.checkVisibility({ visibilityProperty: true })) return false;
       range.selectNodeContents(element);
-      return element.textContent.trim() && range.getBoundingClientRect().right > element.getBoundingClientRect().right + .3;
+      const text = range.getBoundingClientRect(), box = element.getBoundingClientRect();
+      const losesStart = getComputedStyle(element).direction === 'rtl' && text.left < box.left - .3;
+      return element.textContent.trim() && (losesStart || text.right > box.right + .3);
     }).map(describe);
+  },
+
+  /** Reports the labels that hide the end of a node's name, or reorder its characters. */
+  unreadableNames() {
+    const problems = [];
+    for (const label of document.querySelectorAll('.node .name, .node .state, #actions b, #actions code, .vehicle small, .member')) {
+      if (!label.checkVisibility({ visibilityProperty: true })) continue;
+      const texts = document.createTreeWalker(label, NodeFilter.SHOW_TEXT);
+      while (texts.nextNode()) {
+        const text = texts.currentNode, name = parking.rows.names.find(name => text.data.includes(name));
+        if (!name) continue;
+        const letters = [...name].map((_, i) => {
+          const range = new Range();
+          range.setStart(text, text.data.indexOf(name) + i);
+          range.setEnd(text, range.startOffset + 1);
+          return range.getBoundingClientRect();
+        });
+        const isReordered = letters.slice(1).some((letter, i) => letter.top === letters[i].top && letter.left < letters[i].left);
+        if (isReordered) problems.push(`${describe(label)} is reordered`);
+        const boxes = [text.parentElement, label, label.closest('.more') ?? label].map(element => element.getBoundingClientRect());
+        const isClipped = letter => boxes.some(box => letter.left < box.left - 1 || letter.right > box.right + 1);
+        if (letters.slice(-2).some(isClipped)) problems.push(`${describe(label)} loses its end`);
+        const limit = label.matches('.name') ? parking.area.left * parking.area.unit + 20 : parking.area.lotLeft * parking.area.unit;
+        const row = label.closest('.node')?.getBoundingClientRect();
+        if (row && letters.at(-1).right > row.left + limit) problems.push(`${describe(label)} runs into its line or its lot`);
+      }
+    }
+    return problems;
   },
 
   /** Also looks at the buttons below the diagram in each frame from now on, while rows come and go. */

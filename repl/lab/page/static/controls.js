@@ -1,6 +1,7 @@
 // The selected node, and the buttons. Each button shows the command that does the same.
 import { findActions } from './actions.js';
 import { $, make, setText } from './dom.js';
+import { setNameLabel } from './namelabel.js';
 
 export class Controls {
   constructor(page) {
@@ -51,7 +52,7 @@ export class Controls {
     }
     actions.forEach(({ label, node, line, isOff }, i) => {
       const button = bar.children[i];
-      setText(button.firstChild, label);
+      setNameLabel(button.firstChild, label, [this.selected]);
       setText(button.lastChild, line);
       button.setAttribute('aria-disabled', !!isOff); // a disabled button would lose the focus
       button.onclick = () => {

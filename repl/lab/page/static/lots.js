@@ -1,6 +1,7 @@
 // Shows each node's copy of the lot. Vehicles that only some nodes have are in colour.
 import { chooseColumns, makeCar, sizeCars } from './car.js';
 import { make, setText } from './dom.js';
+import { setNameLabel } from './namelabel.js';
 import { isUp } from './nodehistory.js';
 import { MOST_SPACES, Spaces, choosePlates, describeVehicle } from './spaces.js';
 import { count } from './words.js';
@@ -91,7 +92,7 @@ export class Lots {
       element.className = 'vehicle' + (isDifferent ? ' differs' : '') + (cell >= spaces ? ' extra' : '');
       Object.assign(element.style, place(cell, grid));
       setText(element.querySelector('i'), vehicle.entries.length > 1 ? vehicle.entries.length + '×' : '');
-      setText(element.querySelector('small'), text);
+      setNameLabel(element.querySelector('small'), text, [...this.cards.keys()]);
     });
     card.rest.hidden = !chosen;
     if (!chosen) return; // all spaces are drawn
@@ -116,10 +117,12 @@ function renderBoxes(element, boxes, layout) {
   element.shown = key;
   element.replaceChildren();
   add(element, boxes);
+  element.classList.remove('crowded');
   for (const share of boxes.length ? SHRINKING : []) {
     element.style.setProperty('--shrink', share);
-    if (element.scrollHeight <= element.clientHeight && element.scrollWidth <= element.clientWidth) break;
+    if (element.scrollHeight <= element.clientHeight && element.scrollWidth <= element.clientWidth) return;
   }
+  element.classList.toggle('crowded', boxes.length > 0);
 }
 
 function makeBox({ style, letters, tip }, parent) {

@@ -3,6 +3,7 @@
 import { isUp } from './history.js';
 import { Layout, stack } from './layout.js';
 import { make, setText } from './dom.js';
+import { setNameLabel } from './namelabel.js';
 import { gateNames } from './words.js';
 
 const TOP = 38; // the height of the strip above the rows
@@ -100,7 +101,7 @@ export class Rows {
       row.root.classList.toggle('dead', view?.state === 'dead');
       row.root.classList.toggle('unheard', !view || view.state === 'unheard');
       row.root.setAttribute('aria-pressed', members.includes(selected));
-      setText(row.state, text);
+      setNameLabel(row.state, text, this.names);
       row.state.style.setProperty('--length', text.length);
       row.state.classList.toggle('bad', view?.state === 'dead' && !view.hasLeft);
       row.state.classList.toggle('odd', !!isOdd);
