@@ -14,10 +14,13 @@ import (
 // are the cells that follow the description.
 func (o Options) renderFaultBlock(f node.FaultState, details []cell) string {
 	rows := [][]string{{"FAULT", spelling.Printable(f.What)}}
-	// These two commands abbreviate their descriptions. The links alone can't tell them from a remote pause or a cut link.
 	command, _, _ := strings.Cut(f.What, " ")
-	if command == "partition" || command == "isolate" {
+	switch {
+	case len(f.Cut()) == 0, command == "link", command == "pause": // the description says it all
+	case command == "partition", command == "isolate": // the sides replace the rest, which may be abbreviated
 		rows = o.partitionRows(command, f)
+	default: // a Go program's own words
+		rows = o.partitionRows(spelling.Printable(f.What), f)
 	}
 	for _, x := range details {
 		if x.title != "" {

@@ -79,3 +79,21 @@ func TestOneWayCutHasNoSides(t *testing.T) {
 		t.Errorf("describing the cut a>b: got %q, want %q", got, want)
 	}
 }
+
+func TestFaultsListsSidesOfProgramsPartition(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry := l.start("larry")
+		l.start("gary")
+		larry.mustExec("await members 2")
+		if _, err := larry.node.Partition(t.Context(), [][]string{{"gary"}}, "rack failure"); err != nil {
+			t.Fatalf("partitioning: %v", err)
+		}
+		larry.opt.Width = 40
+
+		got := larry.mustExec("faults")
+
+		if want := " FAULT   rack failure\n SIDE    gary\n SIDE    larry\n"; !strings.HasPrefix(got, want) {
+			t.Errorf("faults in 40 columns: got\n%s\nwant it to start with\n%s", got, want)
+		}
+	})
+}
