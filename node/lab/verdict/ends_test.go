@@ -41,7 +41,7 @@ func TestEndWithoutHistory(t *testing.T) {
 		"the only witness has slept":     {"sync; +larry stood still; 20; -; left", Inconclusive},
 		"it is among the unnamed":        {"+partition larry | gary | and 9 more; left; -", Inconclusive},
 		"a program has named the fault":  {"+chaos; left; -", Inconclusive},
-		"the description is cut off":     {"+partition larry | gary" + strings.Repeat(" | other", 30) + " | harry; left; -", Inconclusive},
+		"the description is cut off":     {"+partition larry | gary" + strings.Repeat(" | others", 30) + " | harry; left; -", Inconclusive},
 		"it has joined during a cut":     {"+partition larry | gary; left; -", Kept},
 		"a fault begins after its leave": {"failed; alive; sync; left; 1; " + cut + "; -", Kept},
 	} {

@@ -33,7 +33,7 @@ var faultSeeds = flag.Int("faults.seeds", 0, "number of seeds for TestFaultsAgre
 // replay of the story.
 func TestFaultsAgree(t *testing.T) {
 	t.Parallel()
-	seeds, maxSize := 4, 8
+	seeds, maxSize := 10, 8
 	if *faultSeeds > 0 {
 		seeds, maxSize = *faultSeeds, 30
 	} else if testkit.Race {
