@@ -20,3 +20,14 @@ export function setNameLabel(label, text, names) {
   name.textContent = longest[0];
   label.replaceChildren(text.slice(0, longest.index), name, text.slice(longest.index + longest[0].length));
 }
+
+/** @type {(words: string[]) => number} Returns the length of the longest prefix that any two words share. */
+function longestSharedPrefix(words) {
+  const sorted = [...words].sort();
+  return Math.max(0, ...sorted.slice(1).map((word, i) => [...word].findIndex((letter, j) => letter !== sorted[i][j])));
+}
+
+/** @type {(names: string[]) => boolean} Reports whether names are more alike at the end, as in alice-laptop and bob-laptop. */
+export function differAtStart(names) {
+  return longestSharedPrefix(names.map(name => [...name].reverse().join(''))) > longestSharedPrefix(names);
+}

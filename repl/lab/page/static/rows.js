@@ -3,7 +3,7 @@
 import { isUp } from './history.js';
 import { Layout, stack } from './layout.js';
 import { make, setText } from './dom.js';
-import { setNameLabel } from './namelabel.js';
+import { differAtStart, setNameLabel } from './namelabel.js';
 import { gateNames } from './words.js';
 
 const TOP = 38; // the height of the strip above the rows
@@ -26,7 +26,9 @@ export class Rows {
     const { nodes } = this.history, added = [...nodes.keys()].filter(name => !this.all.has(name)), gone = this.names.filter(name => !nodes.has(name));
     for (const name of added) this.add(name);
     for (const name of gone) this.remove(name);
-    return added.length + gone.length > 0;
+    const hasChanged = added.length + gone.length > 0;
+    if (hasChanged) document.documentElement.classList.toggle('name-starts', differAtStart(this.names));
+    return hasChanged;
   }
 
   add(name) {
