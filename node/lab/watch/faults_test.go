@@ -69,3 +69,30 @@ func TestPastOfAbbreviatedPartition(t *testing.T) {
 		}
 	}
 }
+
+func TestPastHealsLinksOfNodesThatLeaveOrRestart(t *testing.T) {
+	whole, rest := []string{"a>b", "a>c", "b>a", "c>a"}, []string{"a>b", "b>a"}
+	for name, c := range map[string]struct {
+		turns  []string
+		isKept bool
+		want   []string
+	}{
+		"crash":           {[]string{TurnDied}, false, whole},
+		"restart":         {[]string{TurnDied, TurnStarted}, false, rest},
+		"leave":           {[]string{TurnLeft}, false, rest},
+		"kept":            {[]string{TurnLeft, TurnStarted}, true, whole},
+		"name was in use": {[]string{TurnStarted}, false, whole},
+	} {
+		s := shape.Shape{Kind: shape.Partition, Sides: [][]string{{"a"}, {"b", "c"}}, IsKept: c.isKept}
+		all := []*Event{{Kind: KindLife, Turn: TurnStarted, Node: "c"}, {Kind: KindFault, Node: "a", ID: 1, On: new(true), shape: &s}}
+		for _, turn := range c.turns {
+			all = append(all, &Event{Kind: KindLife, Turn: turn, Node: "c"})
+		}
+
+		faults := slices.DeleteFunc(describePast("a", all, 0), func(e *Event) bool { return e.Kind != KindFault })
+
+		if got := faults[len(faults)-1].Cut; !slices.Equal(got, c.want) {
+			t.Errorf("%s: the past ends with the cut %q, want %q", name, got, c.want)
+		}
+	}
+}

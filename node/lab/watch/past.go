@@ -71,12 +71,7 @@ func describePast(from string, all []*Event, since Millis) []*Event {
 		if len(past) == 0 && i >= len(all)-maxPast && e.At >= since {
 			past = append(past, c.snapshot(from, e.At))
 		}
-		var events []*Event
-		if e.Kind == kindHeal {
-			events = c.applyHeal(e)
-		} else if isNew := c.apply(e); isNew {
-			events = []*Event{e}
-		}
+		events := c.advance(e)
 		if len(past) > 0 {
 			past = append(past, events...)
 		}
@@ -102,6 +97,23 @@ func (c *clusterState) snapshot(from string, at Millis) *Event {
 		e.Faults = append(e.Faults, f.FaultState)
 	}
 	return e
+}
+
+// advance applies e and returns the events to show: e itself if it is news, and one for each fault that it shrinks.
+func (c *clusterState) advance(e *Event) []*Event {
+	if e.Kind == kindHeal {
+		return c.heal(e, e.shape.Targets)
+	}
+	wasDown := c.nodes[e.Node] == nil
+	if isNew := c.apply(e); !isNew {
+		return nil
+	}
+	events := []*Event{e}
+	isBack := wasDown && e.Turn == TurnStarted
+	if e.Kind == KindLife && (isBack || e.Turn == TurnLeft) {
+		events = append(events, c.heal(e, []string{e.Node})...)
+	}
+	return events
 }
 
 // apply advances the state by e, and fills in the fields of e that no single history provides. It returns false if e

@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/internal/shape"
 )
 
-// kindHeal marks a replayed heal of some nodes or links. Readers never see it: applyHeal turns it into fault events.
+// kindHeal marks a replayed heal of some nodes or links. Readers never see it: clusterState.heal turns it into fault events.
 const kindHeal = "heal"
 
 // A pastFault is a fault that is active in a [clusterState].
@@ -95,12 +95,16 @@ func (f *pastFault) updateCut() {
 	f.Cut = append([]string{}, slices.Compact(cut)...) // never null in JSON
 }
 
-// applyHeal returns an event for each fault that a heal shrinks. A fault that heals completely has its own end record.
-func (c *clusterState) applyHeal(heal *Event) (events []*Event) {
+// heal removes the targets' links because of a typed heal, a leave or a restart. It returns an event for each fault that
+// shrinks. A fault that heals completely has its own end record.
+func (c *clusterState) heal(cause *Event, targets []string) (events []*Event) {
 	for _, id := range slices.Sorted(maps.Keys(c.faults)) {
 		f := c.faults[id]
+		if f.rest.Keep && cause.Kind != kindHeal {
+			continue
+		}
 		before := len(f.rest.Links)
-		maps.DeleteFunc(f.rest.Links, func(l fault.Link, _ fault.Effect) bool { return shape.Heals(heal.shape.Targets, l.From, l.To) })
+		maps.DeleteFunc(f.rest.Links, func(l fault.Link, _ fault.Effect) bool { return shape.Heals(targets, l.From, l.To) })
 		if after := len(f.rest.Links); after == before || after == 0 {
 			continue
 		}
@@ -108,8 +112,8 @@ func (c *clusterState) applyHeal(heal *Event) (events []*Event) {
 		f.Effects = effectsOf(f.rest)
 		events = append(events, &Event{
 			Kind:    KindFault,
-			At:      heal.At,
-			Node:    heal.Node,
+			At:      cause.At,
+			Node:    cause.Node,
 			ID:      id,
 			On:      new(true),
 			What:    f.What,
