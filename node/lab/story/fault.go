@@ -71,10 +71,6 @@ func (fs *faults) removeNode(node string) {
 // newFault returns a recorded fault and the commands that inject it. Without --keep, nodes that aren't running are left
 // out, since restarting would heal their links anyway.
 func newFault(id uint64, s shape.Shape, running []string) (f *fault, commands []string) {
-	// "partition" and "isolate" involve every running node, so a fault that spared some needs one command per link.
-	if !s.IsParsed && len(s.Sides) > 1 && len(s.Others(running)) > 0 {
-		s = shape.Shape{Kind: shape.LinkFault, Links: s.AllLinks(), IsKept: s.IsKept}
-	}
 	keep := " --keep"
 	if !s.IsKept {
 		keep = ""

@@ -2,11 +2,13 @@ package story
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"parking/lot"
 	"parking/node/lab/history"
 	"parking/node/lab/internal/shape"
+	"parking/node/member"
 )
 
 // A record is an annotated [history.Record], normalized as follows:
@@ -44,6 +46,14 @@ func (r *record) isExit() bool { return strings.HasSuffix(r.Text, "exit") }
 // pauses reports whether r begins or ends a pause of node.
 func (r *record) pauses(node string) bool {
 	return r.shape != nil && r.shape.Kind == shape.Pause && r.shape.Node() == node
+}
+
+// followsLeaveOf reports whether r's process already knew that p was leaving. Peers learn that before p exits.
+func (r *record) followsLeaveOf(p *process) bool {
+	return p.leavesAfter(r) && slices.ContainsFunc(r.by.records, func(o *record) bool {
+		isLeave := strings.HasPrefix(o.Text, string(member.Left)) || strings.HasPrefix(o.Text, string(member.Leaving))
+		return o.Kind == history.Member && o.Host == p.Host && isLeave && byTime(o, r) <= 0
+	})
 }
 
 // step reconstructs r's command line, including the prompt.

@@ -83,19 +83,41 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 }
 
 // When one node bridges two large sides, they may never converge, so a story that waited for it would fail.
-func TestLargeBridgedPartitionIsNotAwaited(t *testing.T) {
-	c := newCluster(t)
-	larry := c.start("larry", 0, 100)
-	for i := range 20 {
-		c.start(fmt.Sprint("node", i), 0, 0)
+func TestBridgedPartition(t *testing.T) {
+	for description, want := range map[string]bool{"partition larry node0 node1 node2 | node3 and 16 more": false, "isolate node0": true} {
+		c := newCluster(t)
+		larry := c.start("larry", 0, 100)
+		for i := range 20 {
+			c.start(fmt.Sprint("node", i), 0, 0)
+		}
+		larry.cut(description)
+		larry.add(history.TypedFault(larry.host, 0, "heal larry"))
+		larry.types("track_entry", "A", 1)
+
+		story, err := Write(c.evidence())
+
+		if err != nil {
+			t.Fatalf("writing the story: %v", err)
+		}
+		if got := strings.Contains(story, "await converged"); got != want {
+			t.Errorf("whether the story of %q awaits convergence: got %t, want %t:\n%s", description, got, want, story)
+		}
 	}
-	larry.cut("partition larry node0 node1 | node2 and 17 more")
-	larry.add(history.TypedFault(larry.host, 0, "heal larry"))
-	larry.types("track_entry", "A", 1)
+}
 
-	story, err := Write(c.evidence())
+func TestPartitionThatSparesANode(t *testing.T) {
+	for status, want := range map[string]string{"alive": "link larry<>gary cut", "left": "partition larry | gary"} {
+		c := newCluster(t)
+		larry := c.start("larry", 0, 100)
+		c.start("gary", 0, 0)
+		harry := c.start("harry", 0, 0)
+		larry.add(history.Record{Kind: history.Member, Host: harry.host, Text: status})
+		s := shape.Shape{Kind: shape.Partition, Sides: [][]string{{"larry"}, {"gary"}}}
+		for _, r := range append(s.Records(larry.host, 1), history.TypedFault(larry.host, 1, "rack failure")) {
+			larry.add(r)
+		}
+		harry.ends("left")
 
-	if err != nil || strings.Contains(story, "await converged") {
-		t.Errorf("writing the story: got %v and\n%s\nwant a story that doesn't await convergence", err, story)
+		c.wantLine("larry> " + want)
 	}
 }

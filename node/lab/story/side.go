@@ -46,11 +46,23 @@ func (t *teller) findSides() {
 		s.hubs = slices.DeleteFunc(slices.Clone(s.members), func(p *process) bool {
 			return slices.ContainsFunc(s.members, func(o *process) bool { return t.faults.impairs(p, o) })
 		})
-		if t.mostUnreachable(s, s.members) >= manyPeers {
-			s.hubs = nil // most indirect probes fail, so even a hub's view flaps and gates keep moving
+		if t.isBarelyConnected(s) {
+			s.hubs = nil
 		}
 	}
 	t.propagate()
+}
+
+// isBarelyConnected reports whether several members of s are each cut off from many others. So many indirect probes then
+// fail that even a hub's view flaps, and the gates keep moving.
+func (t *teller) isBarelyConnected(s *side) bool {
+	count := 0
+	for _, p := range s.members {
+		if t.countUnreachable(p, s.members) >= manyPeers {
+			count++
+		}
+	}
+	return count > 2
 }
 
 // propagate raises each process's upper bound to include every change that could reach it. That goes for paused
@@ -151,17 +163,22 @@ func (t *teller) awaitTimeout(s *side) string {
 	if len(t.faults) == 0 {
 		return ""
 	}
-	if most := t.mostUnreachable(s, t.awake()); most >= manyPeers {
+	most := 0
+	for _, p := range s.members {
+		most = max(most, t.countUnreachable(p, t.awake()))
+	}
+	if most >= manyPeers {
 		return fmt.Sprintf(" %ds", most*secondsPerPeer)
 	}
 	return " 25s"
 }
 
-// mostUnreachable returns the largest number of peers that any one member of s is cut off from.
-func (t *teller) mostUnreachable(s *side, peers []*process) (most int) {
-	for _, p := range s.members {
-		unreachable := slices.DeleteFunc(slices.Clone(peers), func(o *process) bool { return t.faults.connects(p, o) })
-		most = max(most, len(unreachable))
+// countUnreachable returns how many of peers p is cut off from.
+func (t *teller) countUnreachable(p *process, peers []*process) (count int) {
+	for _, o := range peers {
+		if !t.faults.connects(p, o) {
+			count++
+		}
 	}
-	return most
+	return count
 }

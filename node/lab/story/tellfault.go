@@ -12,7 +12,7 @@ import (
 
 func errTruncated(what string) error {
 	return lot.Refuse(lot.Refused, "a story cannot repeat %s, because the histories have only the start of the command; "+
-		"restart all nodes with this version of parking to begin a new story", what)
+		"to begin a new story, stop all nodes, then start them with this version of parking", what)
 }
 
 // beginFault writes the commands that inject a fault. Several nodes record each fault, so duplicates are ignored.
@@ -32,13 +32,21 @@ func (t *teller) beginFault(r *record) error {
 		t.pause(p, r)
 		return nil
 	}
-	var running []string
+	var running, staying []string
 	for _, p := range t.processes {
 		if p.isUp {
 			running = append(running, p.Node)
 		}
+		if p.isUp && !r.followsLeaveOf(p) {
+			staying = append(staying, p.Node)
+		}
 	}
-	f, commands := newFault(r.First, *r.shape, running)
+	// "partition" and "isolate" involve every node, so a fault that spared some needs one command per link.
+	s := *r.shape
+	if !s.IsParsed && len(s.Sides) > 1 && len(s.Others(staying)) > 0 {
+		s = shape.Shape{Kind: shape.LinkFault, Links: s.AllLinks(), IsKept: s.IsKept}
+	}
+	f, commands := newFault(r.First, s, running)
 	prompt := t.pickPrompt(r.by)
 	if len(f.links) == 0 || prompt == nil {
 		return nil
