@@ -7,20 +7,21 @@ import (
 
 	"parking/node"
 	"parking/node/lab/fault"
+	"parking/node/member"
 	"parking/repl/internal/spelling"
 )
 
 // renderFaultBlock renders f with one field per line, for a screen that is too narrow for the table of faults. details
 // are the cells that follow the description.
-func (o Options) renderFaultBlock(f node.FaultState, details []cell) string {
+func (c *call) renderFaultBlock(f node.FaultState, details []cell) string {
 	rows := [][]string{{"FAULT", spelling.Printable(f.What)}}
 	command, _, _ := strings.Cut(f.What, " ")
 	switch {
 	case len(f.Cut()) == 0, command == "link", command == "pause": // the description says it all
 	case command == "partition", command == "isolate": // the sides replace the rest, which may be abbreviated
-		rows = o.partitionRows(command, f)
+		rows = c.partitionRows(command, f)
 	default: // a Go program's own words
-		rows = o.partitionRows(spelling.Printable(f.What), f)
+		rows = c.partitionRows(spelling.Printable(f.What), f)
 	}
 	for _, x := range details {
 		if x.title != "" {
@@ -28,14 +29,14 @@ func (o Options) renderFaultBlock(f node.FaultState, details []cell) string {
 		}
 	}
 	for _, row := range rows {
-		row[0] = o.paintDim(row[0])
+		row[0] = c.paintDim(row[0])
 	}
-	return o.RenderTable(nil, rows)
+	return c.RenderTable(nil, rows)
 }
 
 // partitionRows describes a partition from its links. It lists the sides or, if messages can get from one to another,
 // the links that are still cut.
-func (o Options) partitionRows(title string, f node.FaultState) [][]string {
+func (c *call) partitionRows(title string, f node.FaultState) [][]string {
 	if f.Keep {
 		title += " " + fault.KeepOption
 	}
@@ -43,15 +44,19 @@ func (o Options) partitionRows(title string, f node.FaultState) [][]string {
 		title += ", partly healed"
 	}
 	rows := [][]string{{"FAULT", title}}
-	list := func(names []string) string { return strings.Join(mapSlice(names, o.paintNode), " ") }
+	list := func(names []string) string { return strings.Join(mapSlice(names, c.paintNode), " ") }
 	cuts := groupCuts(f.Links)
-	// A node whose links have all healed is in none of the cuts, but it connects the sides.
-	hasSides := !f.Healed && isPartition(cuts)
-	for _, c := range cuts {
+	// A node whose links have all healed is in none of the cuts, but it connects the sides unless it has quit.
+	isBridge := func(name string) bool {
+		return !slices.ContainsFunc(cuts, func(g cutGroup) bool { return slices.Contains(g.from, name) })
+	}
+	isBridged := f.Healed && slices.ContainsFunc(membersWith(c.node, member.Alive), isBridge)
+	hasSides := !isBridged && isPartition(cuts)
+	for _, g := range cuts {
 		if hasSides {
-			rows = append(rows, []string{"SIDE", list(c.from)})
+			rows = append(rows, []string{"SIDE", list(g.from)})
 		} else {
-			rows = append(rows, []string{"CUT", "from " + list(c.from)}, []string{"", "to " + list(c.to)})
+			rows = append(rows, []string{"CUT", "from " + list(g.from)}, []string{"", "to " + list(g.to)})
 		}
 	}
 	return rows

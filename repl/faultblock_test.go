@@ -73,7 +73,7 @@ func TestOneWayCutHasNoSides(t *testing.T) {
 	var f node.FaultState
 	f.Links = map[fault.Link]fault.Effect{{From: "a", To: "b"}: {Cut: true}}
 
-	got := slices.Concat(Options{}.partitionRows("partition", f)...)
+	got := slices.Concat(new(call).partitionRows("partition", f)...)
 
 	if want := []string{"FAULT", "partition", "CUT", "from a", "", "to b"}; !slices.Equal(got, want) {
 		t.Errorf("describing the cut a>b: got %q, want %q", got, want)
@@ -94,6 +94,26 @@ func TestFaultsListsSidesOfProgramsPartition(t *testing.T) {
 
 		if want := " FAULT   rack failure\n SIDE    gary\n SIDE    larry\n"; !strings.HasPrefix(got, want) {
 			t.Errorf("faults in 40 columns: got\n%s\nwant it to start with\n%s", got, want)
+		}
+	})
+}
+
+func TestFaultsListsSidesOnceBridgeIsGone(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry := l.start("larry")
+		l.start("gary")
+		harry := l.start("harry")
+		larry.mustExec("await members 3")
+		larry.mustExec("partition larry")
+		larry.mustExec("heal harry")
+		harry.crash()
+		larry.mustExec("await members 1")
+		larry.opt.Width = 40
+
+		got := larry.mustExec("faults")
+
+		if want := " SIDE    gary\n SIDE    larry\n"; !strings.Contains(got, want) {
+			t.Errorf("faults after the only healed node is gone: got\n%s\nwant it to contain\n%s", got, want)
 		}
 	})
 }
