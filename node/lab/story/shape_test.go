@@ -44,10 +44,14 @@ func TestLongFaultTypedAtOldNode(t *testing.T) {
 }
 
 func TestLongHealTypedAtOldNode(t *testing.T) {
-	setUp := func(t *testing.T) (larry *fakeNode, endFault func()) {
+	setUp := func(t *testing.T, otherFaults ...string) (larry *fakeNode, endFault func()) {
 		c := newCluster(t)
 		larry = c.start("larry", 0, 100)
-		endFault = larry.cut("isolate gary | larry", c.start("gary", 0, 0))
+		gary, harry := c.start("gary", 0, 0), c.start("harry", 0, 0)
+		for _, description := range otherFaults {
+			larry.cut(description)
+		}
+		endFault = larry.cut("isolate larry | gary harry", gary, harry)
 		c.now = c.now.Add(time.Second)
 		larry.add(history.TypedFault(larry.host, 0, "heal"+strings.Repeat(" larry>gary", 20)))
 		return larry, endFault
@@ -66,6 +70,13 @@ func TestLongHealTypedAtOldNode(t *testing.T) {
 
 		larry.wantLine("larry> heal")
 	})
+	t.Run("a fault with a single link remains", func(t *testing.T) {
+		larry, endFault := setUp(t, "link gary>harry delay 5ms")
+		endFault()
+		larry.types("track_entry", "A", 1)
+
+		larry.wantLine("larry> heal gary<>larry harry<>larry")
+	})
 }
 
 func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
@@ -82,26 +93,44 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 	}
 }
 
-// When one node bridges two large sides, they may never converge, so a story that waited for it would fail.
+// When one node bridges many small sides, they may never converge, so a story that waited for it would fail.
 func TestBridgedPartition(t *testing.T) {
-	for description, want := range map[string]bool{"partition larry node0 node1 node2 | node3 and 16 more": false, "isolate node0": true} {
-		c := newCluster(t)
-		larry := c.start("larry", 0, 100)
-		for i := range 20 {
-			c.start(fmt.Sprint("node", i), 0, 0)
-		}
-		larry.cut(description)
-		larry.add(history.TypedFault(larry.host, 0, "heal larry"))
-		larry.types("track_entry", "A", 1)
+	for _, test := range []struct {
+		name      string
+		sizes     []int
+		wantAwait bool
+	}{
+		{"one isolated node", []int{1, 20}, true},
+		{"a small and a large side", []int{3, 12}, true},
+		{"two large sides", []int{12, 12}, true},
+		{"four pairs", []int{2, 2, 2, 2}, true},
+		{"eight pairs", []int{2, 2, 2, 2, 2, 2, 2, 2}, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := newCluster(t)
+			larry := c.start("larry", 0, 100)
+			var sides []string
+			for i, size := range test.sizes {
+				var names []string
+				for j := range size {
+					names = append(names, fmt.Sprintf("%c%d", 'a'+i, j))
+					c.start(names[j], 0, 0)
+				}
+				sides = append(sides, strings.Join(names, " "))
+			}
+			larry.cut("partition " + strings.Join(sides, " | ") + " larry")
+			larry.add(history.TypedFault(larry.host, 0, "heal larry"))
+			larry.types("track_entry", "A", 1)
 
-		story, err := Write(c.evidence())
+			story, err := Write(c.evidence())
 
-		if err != nil {
-			t.Fatalf("writing the story: %v", err)
-		}
-		if got := strings.Contains(story, "await converged"); got != want {
-			t.Errorf("whether the story of %q awaits convergence: got %t, want %t:\n%s", description, got, want, story)
-		}
+			if err != nil {
+				t.Fatalf("writing the story: %v", err)
+			}
+			if got := strings.Contains(story, "await converged"); got != test.wantAwait {
+				t.Errorf("whether the story awaits convergence: got %t, want %t:\n%s", got, test.wantAwait, story)
+			}
+		})
 	}
 }
 
@@ -119,5 +148,36 @@ func TestPartitionThatSparesANode(t *testing.T) {
 		harry.ends("left")
 
 		c.wantLine("larry> " + want)
+	}
+}
+
+// A node that quit on another machine took its history with it. The story never starts it, so no command may name it.
+func TestFaultNamesNodeWithoutHistory(t *testing.T) {
+	for description, want := range map[string]string{
+		"partition larry | gary far --keep": "larry> partition larry | gary --keep",
+		"isolate far --keep":                "",
+		"link larry>far cut --keep":         "",
+	} {
+		t.Run(description, func(t *testing.T) {
+			c := newCluster(t)
+			larry := c.start("larry", 0, 100)
+			c.start("gary", 0, 0)
+			larry.cut(description)
+			larry.add(history.TypedFault(larry.host, 0, "heal far larry<>far gary"))
+			larry.types("track_entry", "A", 1)
+
+			story, err := Write(c.evidence())
+
+			if err != nil {
+				t.Fatalf("writing the story: %v", err)
+			}
+			if strings.Contains(story, "far") {
+				t.Errorf("writing the story: got\n%s\nwant no mention of far", story)
+			}
+			if want != "" {
+				c.wantLine(want)
+				c.wantLine("larry> heal gary")
+			}
+		})
 	}
 }

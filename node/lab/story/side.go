@@ -53,16 +53,17 @@ func (t *teller) findSides() {
 	t.propagate()
 }
 
-// isBarelyConnected reports whether several members of s are each cut off from many others. So many indirect probes then
-// fail that even a hub's view flaps, and the gates keep moving.
+// isBarelyConnected reports whether s is large, and most of its members are cut off from over two thirds of it. So many
+// indirect probes then fail that even a hub's view flaps, and the gates keep moving. Two bridged halves still converge.
 func (t *teller) isBarelyConnected(s *side) bool {
 	count := 0
 	for _, p := range s.members {
-		if t.countUnreachable(p, s.members) >= manyPeers {
+		unreachable := t.countUnreachable(p, s.members)
+		if unreachable >= manyPeers && unreachable > len(s.members)*2/3 {
 			count++
 		}
 	}
-	return count > 2
+	return count > len(s.members)/2
 }
 
 // propagate raises each process's upper bound to include every change that could reach it. That goes for paused

@@ -25,6 +25,7 @@ type teller struct {
 	changes
 	processes []*process // in start order
 	timeline  []*record
+	started   []string // the nodes that the script has started so far; its commands can name no others
 	sides     []*side
 	group     map[string]bool // nodes that may be Raft voters
 
@@ -102,6 +103,7 @@ func (t *teller) start(p *process) {
 		t.writeStep("restart " + p.Node + dedupFlags(flags) + dataFlag)
 	} else {
 		t.addToStart(p.Node, flags, dataFlag)
+		t.started = append(t.started, p.Node)
 	}
 	p.isUp = true
 	t.faults.removeNode(p.Node)

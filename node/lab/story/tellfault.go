@@ -46,7 +46,7 @@ func (t *teller) beginFault(r *record) error {
 	if !s.IsParsed && len(s.Sides) > 1 && len(s.Others(staying)) > 0 {
 		s = shape.Shape{Kind: shape.LinkFault, Links: s.AllLinks(), IsKept: s.IsKept}
 	}
-	f, commands := newFault(r.First, s, running)
+	f, commands := newFault(r.First, s.Among(t.started), running)
 	prompt := t.pickPrompt(r.by)
 	if len(f.links) == 0 || prompt == nil {
 		return nil
@@ -112,14 +112,14 @@ func (t *teller) resume(p, prompt *process) {
 	}
 }
 
-// tellHeal repeats a typed heal. One whose targets are unknown is an error unless it ended every fault, in which case
-// endFault writes it.
+// tellHeal repeats a typed heal. One whose targets are unknown is an error if it may have healed only part of a fault.
+// Otherwise, endFault writes it.
 func (t *teller) tellHeal(r *record) error {
 	if !r.shape.IsTruncated {
 		t.heal(r.by, r.shape.Targets)
 		return nil
 	}
-	if slices.ContainsFunc(t.faults, func(f *fault) bool { return !t.endsRightAfter(f, r) }) {
+	if slices.ContainsFunc(t.faults, func(f *fault) bool { return len(f.links) > 1 && !t.endsRightAfter(f, r) }) {
 		return errTruncated(`a "heal" at ` + r.by.Node)
 	}
 	return nil
@@ -146,7 +146,13 @@ func (t *teller) heal(prompt *process, args []string) {
 	if !t.faults.has(isSelected) {
 		return
 	}
-	command := strings.Join(append([]string{"heal"}, args...), " ")
+	command := "heal"
+	for _, arg := range args {
+		names := strings.FieldsFunc(arg, func(r rune) bool { return r == '<' || r == '>' })
+		if !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(t.started, name) }) {
+			command += " " + arg
+		}
+	}
 	t.writeRepair(prompt, command, func() {
 		t.faults.remove(isSelected)
 		for _, p := range t.processes {
