@@ -30,6 +30,7 @@ type Command struct {
 	run, runAtTerminal func(*call) (answer, error)
 
 	hasLongAnswer  bool // the answer may need a pager
+	listsNames     bool // long names can make the answer overflow, so it fits the screen even in a script
 	answerIsSecret bool // the answer must be kept off live pages
 }
 

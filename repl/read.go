@@ -90,6 +90,7 @@ var readCommand = &Command{
 	suggest:       suggestRead,
 	run:           normalizePlates(listVehicles, inLot),
 	hasLongAnswer: true,
+	listsNames:    true,
 }
 
 // listVehicles implements "read". It streams its output instead of returning it, to save memory on a large lot.

@@ -24,6 +24,7 @@ var spreadCommand = &Command{
 	suggest:       argumentCompleter(suggestPlates),
 	run:           normalizePlates(withPlate(showSpread), hasHistory),
 	hasLongAnswer: true,
+	listsNames:    true,
 }
 
 func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {

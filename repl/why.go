@@ -27,6 +27,7 @@ var whyCommand = &Command{
 	suggest:       argumentCompleter(suggestPlates),
 	run:           normalizePlates(withPlate(explainPlate), hasHistory),
 	hasLongAnswer: true,
+	listsNames:    true,
 }
 
 func explainPlate(c *call, p lot.Plate, _ lot.GateID) (answer, error) {

@@ -72,3 +72,20 @@ func TestAttachedPrompt(t *testing.T) {
 	two.expect("^error: larry is gone$")
 	two.expectExit(1)
 }
+
+func TestScriptFitsFaultsToTerminal(t *testing.T) {
+	const first, second = "workshop-eu-central-1-parking-00", "workshop-eu-central-1-parking-01"
+	h := newHost(t)
+	h.open(24, "--sname", first).expectPrompt(first)
+	h.open(24, "--sname", second).expectPrompt(second)
+	h.run("attach", first, "-c", "await members 2", "-c", "isolate "+first)
+
+	w := h.open(24, "attach", first, "-c", "faults")
+	piped := h.run("attach", first, "-c", "faults")
+
+	w.expect(`^ SIDE +` + first + `\n SIDE +` + second + `$`)
+	w.expectExit(0)
+	if got := strings.Count(piped, "\n"); got != 2 {
+		t.Errorf("piping faults: got %d lines, want a heading and one row:\n%s", got, piped)
+	}
+}

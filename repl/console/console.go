@@ -62,6 +62,8 @@ func New(t *Terminal, n Node) *Console {
 	}
 	if t.Interactive() {
 		c.Shell.Connect = n.Connect
+	} else {
+		c.Shell.ScriptWidth, _, _ = term.GetSize(int(os.Stdout.Fd())) // 0 for a pipe or a file
 	}
 	return c
 }
