@@ -52,7 +52,7 @@ export class Controls {
     }
     actions.forEach(({ label, node, line, isOff }, i) => {
       const button = bar.children[i];
-      setNameLabel(button.firstChild, label, [this.selected]);
+      setNameLabel(button.firstChild, label, this.page.rows.names);
       setText(button.lastChild, line);
       button.setAttribute('aria-disabled', !!isOff); // a disabled button would lose the focus
       button.onclick = () => {

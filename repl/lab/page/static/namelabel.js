@@ -1,8 +1,10 @@
 // One-line labels that mention a node, such as "follows larry".
 import { make } from './dom.js';
 
+const SHORTEST_LABEL = 8; // letters of a name that a phone always has room for
+
 /**
- * Sets a label's text. If the label is too narrow, the stylesheet clips the start of the name in it and keeps the other words.
+ * Sets a label's text. If the label is too narrow, the stylesheet clips the name in it and keeps the other words.
  * @param {HTMLElement} label
  * @param {string} text
  * @param {string[]} names the nodes that the text may mention
@@ -10,6 +12,7 @@ import { make } from './dom.js';
 export function setNameLabel(label, text, names) {
   const mentioned = [...text.matchAll(/[\w-]+/g)].filter(word => names.includes(word[0]));
   const [longest] = mentioned.sort((a, b) => b[0].length - a[0].length); // another node may be called "see" or "on"
+  label.classList.toggle('keep-start', !!longest && keepsStart(longest[0], names));
   if (label.textContent === text && label.classList.contains('naming') === !!longest) return;
   label.classList.toggle('naming', !!longest);
   if (!longest) {
@@ -21,13 +24,21 @@ export function setNameLabel(label, text, names) {
   label.replaceChildren(text.slice(0, longest.index), name, text.slice(longest.index + longest[0].length));
 }
 
-/** @type {(words: string[]) => number} Returns the length of the longest prefix that any two words share. */
-function longestSharedPrefix(words) {
-  const sorted = [...words].sort();
-  return Math.max(0, ...sorted.slice(1).map((word, i) => [...word].findIndex((letter, j) => letter !== sorted[i][j])));
+/** @type {(word: string, others: string[]) => number} Returns the length of the longest prefix that word shares with any of others. */
+function sharedPrefix(word, others) {
+  return Math.max(0, ...others.map(other => [...word, ''].findIndex((letter, i) => letter !== other[i])));
 }
 
-/** @type {(names: string[]) => boolean} Reports whether names are more alike at the end, as in alice-laptop and bob-laptop. */
-export function differAtStart(names) {
-  return longestSharedPrefix(names.map(name => [...name].reverse().join(''))) > longestSharedPrefix(names);
+/** @type {(word: string) => string} */
+const reverse = word => [...word].reverse().join('');
+
+/**
+ * Reports whether a label should keep the start of a name because its end resembles another's, as in alice-laptop and bob-laptop.
+ * @param {string} name
+ * @param {string[]} names all nodes
+ */
+export function keepsStart(name, names) {
+  const others = names.filter(other => other !== name);
+  const suffix = sharedPrefix(reverse(name), others.map(reverse));
+  return suffix >= SHORTEST_LABEL || suffix > sharedPrefix(name, others);
 }

@@ -1,5 +1,6 @@
 // Failure detection: each card shows what the command members prints on its node, and a mark shows each change of that.
 // The strip above the rows has the times from a fault to the alarm. Only a tab sees the probes: see cmd/site/static/rounds.
+import { keepsStart } from '../namelabel.js';
 import { Subject, box } from './subject.js';
 
 const MOST_MEMBERS = 4; // on a card; it counts more
@@ -51,6 +52,9 @@ export class Detection extends Subject {
       return names.length > 1 ? [`${names.length} nodes`, status] : names[0];
     });
     const shown = all.length > MOST_MEMBERS ? counted : all;
-    return shown.map(([name, status]) => box('member ' + status, box('caption', name), box('status', status)));
+    return shown.map(([name, status]) => {
+      const style = keepsStart(name, this.history.names) ? 'caption keep-start' : 'caption';
+      return box('member ' + status, box(style, name), box('status', status));
+    });
   }
 }
