@@ -181,3 +181,26 @@ func TestFaultNamesNodeWithoutHistory(t *testing.T) {
 		})
 	}
 }
+
+// A kept fault still applies when such a node returns, so a story without it would have a different outcome.
+func TestNodeWithoutHistoryReturns(t *testing.T) {
+	for name, isHealedFirst := range map[string]bool{"behind the cut": false, "after the heal": true} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			larry := c.start("larry", 0, 100)
+			endFault := larry.cut("partition larry | far --keep")
+			if isHealedFirst {
+				endFault()
+			}
+			c.now = c.now.Add(time.Second)
+			c.start("far", 0, 0)
+
+			story, err := Write(c.evidence())
+
+			isRefused := err != nil && strings.Contains(err.Error(), "the history of far")
+			if isRefused == isHealedFirst {
+				t.Errorf("writing the story: got %v and\n%s\nwant a refusal: %t", err, story, !isHealedFirst)
+			}
+		})
+	}
+}

@@ -28,6 +28,10 @@ func (t *teller) beginFault(r *record) error {
 	if r.shape.Unnamed > 1 {
 		return lot.Refuse(lot.Refused, "a story cannot repeat the fault %q, because the histories do not name all its nodes", r.Text)
 	}
+	if node := t.startsBehind(r); node != "" {
+		return lot.Refuse(lot.Refused, "a story cannot repeat the fault %q, because the history of %s before its restart is missing; "+
+			"to begin a new story, stop all nodes", r.Text, node)
+	}
 	if p := t.find(r.shape.Node()); r.shape.Kind == shape.Pause && p != nil && !t.actsDuring(p, r.First) {
 		t.pause(p, r)
 		return nil
@@ -55,6 +59,24 @@ func (t *teller) beginFault(r *record) error {
 	t.faults = append(t.faults, f)
 	t.findSides()
 	return nil
+}
+
+// startsBehind returns a node that the kept fault r names, and that the script first starts while r is active, or "" if
+// there is none. The script can neither name that node in the command nor leave it out.
+func (t *teller) startsBehind(r *record) string {
+	if !r.shape.IsKept {
+		return ""
+	}
+	for _, next := range t.timeline[slices.Index(t.timeline, r)+1:] {
+		if next.Kind == history.FaultEnded && next.First == r.First {
+			break
+		}
+		node := next.by.Node
+		if next.Kind == history.Began && !slices.Contains(t.started, node) && slices.Contains(r.shape.Names(), node) {
+			return node
+		}
+	}
+	return ""
 }
 
 // actsDuring reports whether p ran a command or saw a new node during the given pause. Pausing a node on another
