@@ -14,7 +14,7 @@ func TestPageKeepsEndsOfNames(t *testing.T) {
 	t.Parallel()
 	const unbreakable = "workshopeucentralparkingnumber00"
 	browser := startBrowser(t)
-	nodes := startPageNodes(t, "crdt", unbreakable, "1-2-parking-staging-eu-central-1", "3-parking-staging-eu-central-2--")
+	nodes := startPageNodes(t, "crdt", unbreakable, "1-2-parking-staging-eu-central-1", "1-2-parking-staging-eu-north-2--")
 	p := openTab(t, browser, nodes[0])
 	p.await("the page shows three nodes", "observer.nodes().length === 3")
 	nodes[1].mustReach("isolate " + unbreakable)

@@ -4,22 +4,21 @@ import { make } from './dom.js';
 const SHORTEST_LABEL = 8; // letters of a name that a phone always has room for
 
 /**
- * Sets a label's text. If the label is too narrow, the stylesheet clips the name in it and keeps the other words.
+ * Sets a label's text. If the label is too narrow, the stylesheet clips the start of a pod's name in it and keeps the other words.
  * @param {HTMLElement} label
  * @param {string} text
  * @param {string[]} names the nodes that the text may mention
  */
 export function setNameLabel(label, text, names) {
-  const mentioned = [...text.matchAll(/[\w-]+/g)].filter(word => names.includes(word[0]));
-  const [longest] = mentioned.sort((a, b) => b[0].length - a[0].length); // another node may be called "see" or "on"
-  label.classList.toggle('keep-start', !!longest && keepsStart(longest[0], names));
+  const mentioned = [...text.matchAll(/[\w-]+/g)].filter(word => names.includes(word[0]) && keepsEnd(word[0], names));
+  const [longest] = mentioned.sort((a, b) => b[0].length - a[0].length); // another node may be called "2", as in "sees 2 of 3"
   if (label.textContent === text && label.classList.contains('naming') === !!longest) return;
   label.classList.toggle('naming', !!longest);
   if (!longest) {
     label.textContent = text;
     return;
   }
-  const name = make('span', 'mention');
+  const name = make('span', 'mention keep-end');
   name.textContent = longest[0];
   label.replaceChildren(text.slice(0, longest.index), name, text.slice(longest.index + longest[0].length));
 }
@@ -33,12 +32,13 @@ function sharedPrefix(word, others) {
 const reverse = word => [...word].reverse().join('');
 
 /**
- * Reports whether a label should keep the start of a name because its end resembles another's, as in alice-laptop and bob-laptop.
+ * Reports whether a label should clip the start of a name rather than its end. That suits pods, which are numbered or share a
+ * long prefix, but not names like alice-laptop and bob-laptop.
  * @param {string} name
  * @param {string[]} names all nodes
  */
-export function keepsStart(name, names) {
+export function keepsEnd(name, names) {
   const others = names.filter(other => other !== name);
-  const suffix = sharedPrefix(reverse(name), others.map(reverse));
-  return suffix >= SHORTEST_LABEL || suffix > sharedPrefix(name, others);
+  if (sharedPrefix(reverse(name), others.map(reverse)) >= SHORTEST_LABEL) return false;
+  return /\d$/.test(name) || sharedPrefix(name, others) >= SHORTEST_LABEL;
 }

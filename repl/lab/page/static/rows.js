@@ -3,7 +3,7 @@
 import { isUp } from './history.js';
 import { Layout, stack } from './layout.js';
 import { make, setText } from './dom.js';
-import { keepsStart, setNameLabel } from './namelabel.js';
+import { keepsEnd, setNameLabel } from './namelabel.js';
 import { gateNames } from './words.js';
 
 const TOP = 38; // the height of the strip above the rows
@@ -27,7 +27,7 @@ export class Rows {
     for (const name of added) this.add(name);
     for (const name of gone) this.remove(name);
     const hasChanged = added.length + gone.length > 0;
-    if (hasChanged) for (const [name, row] of this.all) row.name.classList.toggle('keep-start', keepsStart(name, this.names));
+    if (hasChanged) for (const [name, row] of this.all) row.name.classList.toggle('keep-end', keepsEnd(name, this.names));
     return hasChanged;
   }
 

@@ -1,6 +1,6 @@
 // Failure detection: each card shows what the command members prints on its node, and a mark shows each change of that.
 // The strip above the rows has the times from a fault to the alarm. Only a tab sees the probes: see cmd/site/static/rounds.
-import { keepsStart } from '../namelabel.js';
+import { keepsEnd } from '../namelabel.js';
 import { Subject, box } from './subject.js';
 
 const MOST_MEMBERS = 4; // on a card; it counts more
@@ -53,7 +53,7 @@ export class Detection extends Subject {
     });
     const shown = all.length > MOST_MEMBERS ? counted : all;
     return shown.map(([name, status]) => {
-      const style = keepsStart(name, this.history.names) ? 'caption keep-start' : 'caption';
+      const style = keepsEnd(name, this.history.names) ? 'caption keep-end' : 'caption';
       return box('member ' + status, box(style, name), box('status', status));
     });
   }
