@@ -14,66 +14,127 @@ import (
 	"parking/repl"
 )
 
-// BuildWithBug builds parking with a planted bug from scripts/mutants and returns the binary's path. It patches a
-// temporary copy of the source tree that contains the working directory. On success, the caller must call remove once
-// the nodes have exited.
+// mutantsDir holds the patches that plant bugs. It is relative to a clone's root.
+const mutantsDir = "scripts/mutants"
+
+// BuildWithBug builds the clone that contains the working directory with a planted bug from scripts/mutants, and returns
+// the binary's path. It doesn't modify the clone. On success, the caller must call remove once the nodes have exited.
 func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), err error) {
-	root, patch, err := findBug(ctx, bug)
+	root, err := findClone()
 	if err != nil {
 		return "", nil, err
 	}
-	dir, err := os.MkdirTemp("", "parking-bug-")
+	patch, err := findPatch(root, bug)
+	if err != nil {
+		return "", nil, err
+	}
+	temp, err := filepath.Abs(os.TempDir()) // the build runs in another directory
+	if err != nil {
+		return "", nil, err
+	}
+	dir, err := os.MkdirTemp(temp, "parking-bug-")
 	if err != nil {
 		return "", nil, err
 	}
 	remove = func() { _ = os.RemoveAll(dir) }
 	fmt.Fprintf(os.Stderr, "building parking with the bug %s\n", bug)
-	source := filepath.Join(dir, "source")
 	exe = filepath.Join(dir, "parking")
-	run := func(name string, args ...string) error {
-		c := exec.CommandContext(ctx, name, args...)
-		c.Dir = source
-		// Keep git from discovering a repository above dir and applying the patch there.
-		c.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+dir)
-		out, err := c.CombinedOutput()
-		if err != nil {
-			err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
-		}
-		return err
-	}
-	err = os.CopyFS(source, os.DirFS(root))
+	overlay, err := writeOverlay(ctx, root, patch, dir)
 	if err == nil {
-		err = run("git", "apply", "-C1", patch)
-	}
-	if err == nil { // -trimpath lets all copies share the build cache
-		err = run("go", "build", "-trimpath", "-buildvcs=false", "-o", exe, "./cmd/parking")
+		err = goBuild(ctx, root, exe, "-overlay", overlay)
 	}
 	if err != nil {
 		remove()
-		err = fmt.Errorf("cannot build parking with the bug %s: %w", bug, err)
+		return "", nil, fmt.Errorf("cannot build parking with the bug %s: %w", bug, err)
 	}
-	return exe, remove, err
+	return exe, remove, nil
 }
 
-// findBug returns the root of the enclosing Go module and the path of the bug's patch.
-func findBug(ctx context.Context, bug string) (root, patch string, err error) {
-	goMod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if errors.Is(err, exec.ErrNotFound) {
-		return "", "", errors.New("planting a bug requires Go; install it from https://go.dev/dl")
+// buildWithoutBug builds the control for a result of [BuildWithBug], and is removed with it. The running program can't
+// serve as the control, because the clone may have been edited or updated since it was built.
+func buildWithoutBug(ctx context.Context, buggyExe string) (exe string, err error) {
+	root, err := findClone()
+	if err != nil {
+		return "", err
 	}
-	root = filepath.Dir(strings.TrimSpace(string(goMod)))
-	// Glob fails only if the pattern is malformed.
-	patches, _ := filepath.Glob(filepath.Join(root, "scripts", "mutants", "*.patch"))
-	if len(patches) == 0 {
-		return "", "", errors.New("planting a bug requires parking's source code; run this command in a clone of the repository")
+	fmt.Fprintf(os.Stderr, "building parking without the bug, also from %s\n", root)
+	exe = filepath.Join(filepath.Dir(buggyExe), "without-bug", "parking")
+	if err := goBuild(ctx, root, exe); err != nil {
+		return "", fmt.Errorf("cannot build parking without the bug: %w", err)
 	}
-	var names []string
-	for _, path := range patches {
-		names = append(names, strings.TrimSuffix(filepath.Base(path), ".patch"))
+	return exe, nil
+}
+
+// findClone returns the root of the clone that contains the working directory. It prefers the path that the user's shell
+// shows, symbolic links included, because Go's build cache is keyed by that path.
+func findClone() (root string, err error) {
+	if _, err := exec.LookPath("go"); errors.Is(err, exec.ErrNotFound) {
+		return "", errors.New("planting a bug requires Go; install it from https://go.dev/dl")
 	}
-	if i := slices.Index(names, bug); i >= 0 {
-		return root, patches[i], nil
+	logical, err := os.Getwd()
+	if err != nil {
+		return "", err
 	}
-	advice := repl.DidYouMean(bug, names, "use the name of a patch in "+filepath.Dir(patches[0])+", without .patch")
-	return "", "", fmt.Errorf("unknown bug %q; %s", bug, advice)
+	physical, _ := filepath.EvalSymlinks(logical) // on error, only the logical path is searched
+	for _, dir := range []string{logical, physical} {
+		for previous := ""; dir != previous; previous, dir = dir, filepath.Dir(dir) {
+			if len(listBugs(dir)) > 0 {
+				return dir, nil
+			}
+		}
+	}
+	return "", errors.New("planting a bug requires parking's source code; run this command in a clone of the repository")
+}
+
+// listBugs returns the names of the patches in a clone, or nil if root isn't one.
+func listBugs(root string) (names []string) {
+	files, _ := os.ReadDir(filepath.Join(root, mutantsDir))
+	for _, f := range files {
+		if name, ok := strings.CutSuffix(f.Name(), ".patch"); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func findPatch(root, bug string) (path string, err error) {
+	dir := filepath.Join(root, mutantsDir)
+	names := listBugs(root)
+	if !slices.Contains(names, bug) {
+		advice := repl.DidYouMean(bug, names, "use the name of a patch in "+dir+", without .patch")
+		return "", fmt.Errorf("unknown bug %q; %s", bug, advice)
+	}
+	return filepath.Join(dir, bug+".patch"), nil
+}
+
+// goBuild builds the clone at root. It adds no flag that affects compilation, such as -trimpath, so that it can reuse
+// what the user's own builds have cached.
+func goBuild(ctx context.Context, root, exe string, flags ...string) error {
+	const noWorkspace = "GOWORK=off" // a go.work above the clone may not list it
+	args := slices.Concat([]string{"build", "-buildvcs=false", "-o", exe}, flags, []string{"./cmd/parking"})
+	_, err := runIn(ctx, root, noWorkspace, "go", args...)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	caches, _ := runIn(ctx, root, "GOTOOLCHAIN=local", "go", "env", "GOCACHE", "GOMODCACHE")
+	for dir := range strings.SplitSeq(strings.TrimSuffix(caches, "\n"), "\n") {
+		if _, statErr := os.Stat(dir); statErr != nil { // the build would have created it if it could
+			return fmt.Errorf("this needs Go's caches; set HOME, or both GOCACHE and GOMODCACHE, to a writable directory (%w)", err)
+		}
+	}
+	return err
+}
+
+// runIn runs a program in dir with one extra environment variable, and returns its standard output.
+func runIn(ctx context.Context, dir, variable, program string, args ...string) (string, error) {
+	c := exec.CommandContext(ctx, program, args...)
+	c.Dir = dir
+	c.Env = append(c.Environ(), variable) // unlike os.Environ, this sets PWD to dir
+	var stderr bytes.Buffer
+	c.Stderr = &stderr
+	out, err := c.Output()
+	if err != nil && stderr.Len() > 0 {
+		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return string(out), err
 }

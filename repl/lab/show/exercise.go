@@ -98,18 +98,21 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		return err
 	}
 	d := l.Demo
+	if _, err := d.prepareExecutable(ctx, sig); err != nil {
+		return err
+	}
 	task := exercise.Of(lesson)
 	buggyExe := ""
 	if task.Bug != "" { // build first, to fail fast if the reader doesn't have the source
 		exe, remove, err := BuildWithBug(ctx, task.Bug)
+		if err == nil {
+			defer remove()
+			buggyExe = exe
+			d.Exe, err = buildWithoutBug(ctx, buggyExe)
+		}
 		if err != nil {
 			return fmt.Errorf("cannot check the exercise for lesson %d: %w", lesson, err)
 		}
-		defer remove()
-		buggyExe = exe
-	}
-	if _, err := d.prepareExecutable(ctx, sig); err != nil {
-		return err
 	}
 	d.UI = false
 	d.openScreen(false, script)
