@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"regexp"
+	"runtime"
 	"strings"
 
 	"parking/lot"
@@ -115,8 +117,18 @@ func findCommand(name string) (*Command, error) {
 	if command := commandSynonyms[strings.TrimPrefix(canonical, "parking.")]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
+	if hasShell && shellWord.MatchString(canonical) {
+		hint = `it belongs in a shell, so type "quit" first or use another terminal`
+	}
 	return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; %s", spelling.Printable(name), hint)
 }
+
+// hasShell is false on the site, where parking runs in a browser tab.
+const hasShell = runtime.GOOS != "js"
+
+// shellWord matches the start of a shell command that parking itself suggests, in canonical form. The program's name may
+// come with a path, or follow a variable.
+var shellWord = regexp.MustCompile(`^(?:go|learn|parking|.*/parking[^/]*|parking_\w+=.*)$`)
 
 // commandSynonyms supplies "did you mean" hints for common guesses that aren't misspellings. They are not aliases.
 var commandSynonyms = map[string]string{

@@ -21,6 +21,7 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 			t.Errorf("findCommand(%q): got command %q, want %q", name, c.Name, want)
 		}
 	}
+	const shellHint = `; it belongs in a shell, so type "quit" first or use another terminal`
 	for name, want := range map[string]string{
 		"trak_entry":               `unknown command trak_entry; did you mean "track_entry"?`,
 		"track_entyr":              `unknown command track_entyr; did you mean "track_entry"?`,
@@ -38,6 +39,13 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 		"track":                    `unknown command track; "help" lists the commands`,
 		"gatess":                   `unknown command gatess; did you mean "gates"?`,
 		"reed":                     `unknown command reed; did you mean "read"?`,
+		"parking":                  "unknown command parking" + shellHint,
+		"./parking":                "unknown command ./parking" + shellHint,
+		"/opt/parking-0.7":         "unknown command /opt/parking-0.7" + shellHint,
+		"PARKING_RUNTIME_DIR=/x":   "unknown command PARKING_RUNTIME_DIR=/x" + shellHint,
+		"Learn":                    "unknown command Learn" + shellHint,
+		"go":                       "unknown command go" + shellHint,
+		"parking.gate.enter":       `unknown command parking.gate.enter; did you mean "gate 1 enter PLATE"?`,
 		"x":                        `unknown command x; "help" lists the commands`,
 		"frobnicate":               `unknown command frobnicate; "help" lists the commands`,
 		"\x1b[2J":                  `unknown command ?[2J; "help" lists the commands`,

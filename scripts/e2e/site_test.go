@@ -362,6 +362,10 @@ func testLessonOnPhone(p *tab) {
 	p.await("the session has its first lines", `document.querySelector('#session').value.startsWith('start larry gary')`)
 	p.click("Check my session")
 	p.click("Change my session")
+	evaluate[bool](p, `!(document.querySelector('#session').value = 'start larry\nlarry> parking learn 2')`)
+	p.click("Check my session")
+	p.awaitText("#show pre", `unknown command parking; "help" lists the commands`) // a tab has no shell to point to
+	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = document.querySelector('#exercise details pre').textContent)`)
 	p.click("Check my session")
 	p.awaitText("#show .outcome", "Your session solves the exercise.")

@@ -32,6 +32,10 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
 		{"unknown: it is recorded on harry, but only 1 of 2 other nodes have confirmed it (ack 2); read shows the lot",
 			"and 1 of the 2 other nodes that ack 2 asks for said that they have it; read tells", "and 0 of the 2 other nodes"},
+		{`unknown command learn; it belongs in a shell, so type "quit" first or use another terminal`,
+			`unknown command learn; did you mean "clear"?`, `unknown command learn; "help" lists the commands`},
+		{`unknown command go; it belongs in a shell, so type "quit" first or use another terminal`,
+			`unknown command go; "help" lists the commands`, `unknown command parking; "help" lists the commands`},
 		{"gate 2 is busy, and the request timed out; try again", "gate 2 did not come to it in time; try", "gate 1 did not come"},
 		{"is too slow: a round trip takes 1.2 s, and the limit is 0.5 s", "its answer take 1.2 s, and not 0.5 s at most", "take 0.5 s"},
 		{"99999 is out of range: the number of spaces must be much smaller", "spaces is much smaller", "gates is much smaller"},
