@@ -26,11 +26,11 @@ type Learn struct {
 // Run lists the lessons if args is empty. Given a lesson number, it plays that lesson; given a file as well, it grades
 // the file as a solution to the exercise. With Answer set, it prints the sample solution instead.
 func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, args []string) error {
-	progress, err := readProgress(l.Env)
-	if err != nil {
-		return err
-	}
+	progress, progressErr := readProgress(l.Env) // grading and --answer work without it
 	if len(args) == 0 {
+		if progressErr != nil {
+			return progressErr
+		}
 		return l.printLessons(out, progress)
 	}
 	lessons := session.Lessons()
@@ -44,7 +44,9 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 		_, err = fmt.Fprint(out, chosen.Answer)
 		return err
 	case len(args) == 2:
-		return l.checkAnswer(ctx, sig, n, args[1], progress)
+		return l.checkAnswer(ctx, sig, n, args[1])
+	case progressErr != nil:
+		return progressErr
 	}
 	d := l.Demo
 	d.lesson = &lesson{Lesson: chosen, isLast: n == len(lessons), program: l.ProgramName(), progress: progress}
@@ -56,35 +58,30 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 	return d.play(ctx, sig, []*session.Script{chosen.Script})
 }
 
-// printLessons lists the lessons with the reader's progress, and suggests the first unfinished one.
+// printLessons lists the lessons with the reader's progress, and suggests the first that is neither done nor solved.
 func (l *Learn) printLessons(out io.Writer, p *progress) error {
 	next := 0
 	for _, entry := range session.Lessons() {
 		saved := p.Lessons[entry.Number]
-		state := ""
-		switch {
-		case saved.stepsIn(entry) > 0:
-			state = fmt.Sprintf("   you stopped at step %d", saved.Steps+1)
-		case saved.Steps > 0:
-			state = "   updated since you stopped; will start over"
-		case saved.Solved:
-			state = "   done, exercise solved"
-		case saved.Done:
-			state = "   done"
-		}
-		isUnfinished := !saved.Done || saved.Steps > 0
-		if next == 0 && isUnfinished {
+		if next == 0 && !saved.Done && !saved.Solved {
 			next = entry.Number
 		}
-		title := strings.TrimPrefix(entry.Title, strconv.Itoa(entry.Number)+". ")
-		printNote(out, "%2d. %s%s\n", entry.Number, title, state)
+		line := strings.TrimPrefix(entry.Title, strconv.Itoa(entry.Number)+". ")
+		if state := saved.describe(entry); state != "" {
+			line += "   " + state
+		}
+		printNote(out, "%2d. %s\n", entry.Number, line)
 	}
-	_, err := fmt.Fprintf(out, "\nTo play the next lesson, run: %s learn %d\n", l.ProgramName(), cmp.Or(next, 1))
+	advice := "To play the next lesson"
+	if next == 0 {
+		advice = "No lessons are left. To play the first one again"
+	}
+	_, err := fmt.Fprintf(out, "\n%s, run: %s learn %d\n", advice, l.ProgramName(), cmp.Or(next, 1))
 	return err
 }
 
 // checkAnswer grades the session in file, and records the exercise as solved if it passes.
-func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson int, file string, p *progress) error {
+func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson int, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return fmt.Errorf("cannot read your session: %w", err)
@@ -129,5 +126,12 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		return err
 	}
 	fmt.Printf("%s solves the exercise of lesson %d\n", file, lesson)
-	return p.update(lesson, func(p *lessonProgress) { p.Solved = true })
+	progress, err := readProgress(l.Env)
+	if err == nil {
+		err = progress.update(lesson, func(p *lessonProgress) { p.Solved = true })
+	}
+	if err != nil { // the exit status is the grade
+		printNote(os.Stderr, "note: this result wasn't saved: %s\n", err)
+	}
+	return nil
 }

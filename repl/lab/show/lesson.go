@@ -78,7 +78,10 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 		l.startedSteps++
 		if c.Then != "" && l.startedSteps > l.replaySteps {
 			fmt.Fprintln(l.Out, "These commands run together:")
-			l.printMarkdown("```\n" + c.Typed() + "\n" + c.Then + "```")
+			for line := range strings.Lines(c.Typed() + "\n" + c.Then) {
+				fmt.Fprint(l.Out, "    ", line)
+			}
+			fmt.Fprintln(l.Out)
 			if err := l.awaitNextStep(ctx); err != nil {
 				return err
 			}
@@ -120,7 +123,7 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 		}
 	}
 	advice = fmt.Sprintf("To check your answer, run: %s learn %d FILE", l.program, l.Number)
-	fmt.Fprintf(l.Out, "%s\nStart the file like this:\n\n", advice)
+	fmt.Fprintf(l.Out, "%s\nKeep all steps in that file. Start the file like this:\n\n", advice)
 	l.printMarkdown("```\n" + l.Beginning() + "```")
 	printNote(l.Out, "For real systems and papers, see docs/course/%s.\n", l.File)
 	if !l.isLast {

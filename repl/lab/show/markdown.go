@@ -19,13 +19,16 @@ var (
 
 // renderMarkdown renders one Markdown block for the terminal, followed by a blank line. It supports only the subset that
 // lessons use, so no nested lists, for example. Without color, inline code keeps its backticks, but the caller still
-// has to strip the escapes for bold.
+// has to strip the escapes for bold. Code is flush left, so that it can be pasted into a session, where indentation matters.
 func renderMarkdown(markdown string, width int, color bool) string {
 	lines := strings.Split(strings.Trim(markdown, "\n"), "\n")
 	switch {
 	case strings.HasPrefix(lines[0], "```"):
-		return "    " + strings.Join(lines[1:len(lines)-1], "\n    ") + "\n\n"
+		return strings.Join(lines[1:len(lines)-1], "\n") + "\n\n"
 	case strings.HasPrefix(lines[0], "    "): // indented code block
+		for i, line := range lines {
+			lines[i] = strings.TrimPrefix(line, "    ")
+		}
 		return strings.Join(lines, "\n") + "\n\n"
 	case strings.HasPrefix(lines[0], "#"):
 		return session.Bold(renderSpans(strings.TrimLeft(lines[0], "# "), color)) + "\n\n"

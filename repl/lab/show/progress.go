@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"parking/node/discover"
 	"parking/repl"
@@ -28,6 +29,24 @@ func (p lessonProgress) stepsIn(l session.Lesson) int {
 		return 0
 	}
 	return p.Steps
+}
+
+// describe lists what the reader has done of l, or returns "" if nothing.
+func (p lessonProgress) describe(l session.Lesson) string {
+	var facts []string
+	if p.Done {
+		facts = append(facts, "done")
+	}
+	if p.Solved {
+		facts = append(facts, "exercise solved")
+	}
+	switch {
+	case p.stepsIn(l) > 0:
+		facts = append(facts, fmt.Sprintf("you stopped at step %d", p.Steps+1))
+	case p.Steps > 0:
+		facts = append(facts, "updated since you stopped; will start over")
+	}
+	return strings.Join(facts, ", ")
 }
 
 // progress is the reader's saved state, keyed by lesson number. Several processes may share the file.

@@ -145,6 +145,40 @@ func TestProgressInAnotherText(t *testing.T) {
 	}
 }
 
+func TestListOfLessons(t *testing.T) {
+	steps := session.Lessons()[0].Steps()
+	for _, c := range []struct {
+		name      string
+		saved     lessonProgress
+		wantState string
+		wantNext  int
+	}{
+		{"untouched", lessonProgress{}, "", 1},
+		{"stopped", lessonProgress{Steps: 2, Of: steps}, "you stopped at step 3", 1},
+		{"done", lessonProgress{Done: true}, "done", 2},
+		{"only solved", lessonProgress{Solved: true}, "exercise solved", 2},
+		{"solved and stopped", lessonProgress{Solved: true, Steps: 2, Of: steps}, "exercise solved, you stopped at step 3", 2},
+		{"stopped in a replay", lessonProgress{Done: true, Solved: true, Steps: 2, Of: steps}, "done, exercise solved, you stopped at step 3", 2},
+		{"updated since a replay", lessonProgress{Done: true, Steps: 2}, "done, updated since you stopped; will start over", 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var list strings.Builder
+
+			if err := new(Learn).printLessons(&list, &progress{Lessons: map[int]lessonProgress{1: c.saved}}); err != nil {
+				t.Fatal(err)
+			}
+
+			first, _, _ := strings.Cut(list.String(), "\n")
+			if _, state, _ := strings.Cut(first, "   "); state != c.wantState {
+				t.Errorf("listing lesson 1: got state %q, want %q", state, c.wantState)
+			}
+			if want := fmt.Sprintf(" learn %d\n", c.wantNext); !strings.HasSuffix(list.String(), want) {
+				t.Errorf("the list doesn't end in %q:\n%s", want, &list)
+			}
+		})
+	}
+}
+
 // The reader sees all commands of a group before the one key that plays them.
 func TestTerminalAnnouncesGroup(t *testing.T) {
 	var out strings.Builder
@@ -175,10 +209,13 @@ func TestLessonStopsAtQuestion(t *testing.T) {
 func TestLessonEndsWithExercise(t *testing.T) {
 	var out strings.Builder
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
-	l.Task = "\nTry this:\n\n    start a\n\n<p>Save it.</p>\n\n"
+	l.Task = "\nTry this:\n\n    a> read\n       0 of 100\n\n<p>Save it.</p>\n\n"
+	l.Answer = "start a\na> read\n   0 of 100\n\nkill a\n"
 	p := new(slides.Presentation)
 	l.connect(&session.Screen{Out: &out}, func() {}, p)
-	const want = "Exercise\n\nTry this:\n\n    start a\n\nTo check your answer, run:  learn 1 FILE\n"
+	// Both blocks can be pasted into a session as they are.
+	const want = "Exercise\n\nTry this:\n\na> read\n   0 of 100\n\nTo check your answer, run:  learn 1 FILE\n" +
+		"Keep all steps in that file. Start the file like this:\n\nstart a\na> read\n   0 of 100\n\n"
 	if _, err := l.finish(true); err != nil || !strings.HasPrefix(out.String(), want) || p.Task != l.Task {
 		t.Errorf("the page gets %q, and the terminal shows %q, want %q (%v)", p.Task, &out, want, err)
 	}
