@@ -2,6 +2,7 @@ package exercise
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,7 +16,7 @@ var changeCommands = []string{"track_entry", "track_exit", "gate", "set", "rebal
 // checkHasFault requires a fault, since none of the planted bugs shows up reliably in a healthy cluster.
 func checkHasFault(_ context.Context, r *run) error {
 	if len(r.stepsSinceFault()) == 0 {
-		return unsolved("it never causes a fault, and the bug %s only appears after one", r.exercise.Bug)
+		return r.missingStep(step.triesFault, "it never causes a fault, and the bug "+r.exercise.Bug+" only appears after one", "")
 	}
 	return nil
 }
@@ -24,8 +25,10 @@ func checkHasFault(_ context.Context, r *run) error {
 func checkLostPush(ctx context.Context, r *run) error {
 	change := r.lastStep(func(s step) bool { return s.is(changeCommands...) })
 	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
-		return unsolved(`line %d changes the lot without first waiting for the replicas to converge; add "await converged" before it`,
-			r.steps[change].Line)
+		line := r.steps[change].Line
+		triesWait := func(s step) bool { return s.Name == "await" && s.Line < line }
+		problem := fmt.Sprintf("line %d changes the lot without first waiting for the replicas to converge", line)
+		return r.missingStep(triesWait, problem, `add "larry> await converged" before it`)
 	}
 	return checkHasFault(ctx, r)
 }
@@ -67,7 +70,7 @@ func compareCounters(ctx context.Context, r *run, s session.Step) {
 func checkOvercount(r *run) error {
 	if !r.hasSeenOvercount {
 		return unsolved(`it fails with the bug, but "gates" never shows too many vehicles; ` +
-			"send a vehicle through the gate before the partition")
+			`send a vehicle through the gate before the partition, and check "gates" as soon as the nodes have converged again`)
 	}
 	return nil
 }

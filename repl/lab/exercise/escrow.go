@@ -2,6 +2,7 @@ package exercise
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"parking/lot"
@@ -24,14 +25,28 @@ func checkEscrowStep(ctx context.Context, r *run, s step) error {
 		return unsolved("line %d lets %s in at %s; only LARRY 1 and LARRY 2 may enter at larry, and only GARY 1 and GARY 2 at gary",
 			s.Line, plate, s.Node)
 	case !isPartitioned(s.before):
-		return unsolved("%s enters on line %d, while there is no partition; first cut the link between larry and gary in both directions",
-			plate, s.Line)
+		problem := fmt.Sprintf("%s enters on line %d, while there is no partition", plate, s.Line)
+		return r.missingStep(step.triesFault, problem, "first cut the link between larry and gary in both directions")
 	}
 	if total := r.query(ctx, s.Node, "spaces").Get("total").Int(); total > int64(len(share)) {
-		return unsolved("%s can still use %d spaces when %s enters on line %d; give each node a share of two spaces first",
-			s.Node, total, plate, s.Line)
+		return explainShare(r, s, total)
 	}
 	return nil
+}
+
+// explainShare explains why the node of an entry could use total spaces, rather than its share.
+func explainShare(r *run, entry step, total int64) error {
+	problem := fmt.Sprintf("%s can still use %d spaces when %s enters on line %d", entry.Node, total, entry.entering(), entry.Line)
+	setsSpaces := func(s step) bool { return s.Name == "set" && s.arg(0) == "spaces" }
+	i := r.lastStep(setsSpaces)
+	if i < 0 || r.steps[i].refusal != "" || r.steps[i].arg(1) != "2" {
+		return r.missingStep(setsSpaces, problem, "give each node a share of two spaces first")
+	}
+	set := r.steps[i]
+	missing := unsolved(`%s; the change on line %d hasn't reached %s, so make it before the partition and wait with "%s> await converged"`,
+		problem, set.Line, entry.Node, set.Node)
+	missing.mayBeUnlucky = !isPartitioned(set.before) // the partition may have overtaken it
+	return missing
 }
 
 // checkEscrow grades lesson 8: each side must use up its share and then refuse a vehicle, and the healed lot must be
@@ -45,18 +60,18 @@ func checkEscrow(ctx context.Context, r *run) error {
 		for _, plate := range shares[name] {
 			i := r.lastStep(func(s step) bool { return s.entering() == plate && s.refusal == "" })
 			if i < 0 {
-				return unsolved("%s never enters at %s", plate, name)
+				triesEntry := func(s step) bool { return s.entering() == plate }
+				return r.missingStep(triesEntry, plate+" never enters at "+name, "")
 			}
 			lastEntry = max(lastEntry, i)
 		}
 		lastRefusal := r.lastStep(func(s step) bool { return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) })
 		if lastRefusal < lastEntry {
-			return unsolved(`during the partition, %s must refuse a third vehicle because its share is used up; `+
-				`add: ! %[1]s> gate 1 enter "THIRD"`, name)
+			return explainThirdVehicle(r, name)
 		}
 	}
 	if r.now.isCut("larry", "gary") || r.now.isCut("gary", "larry") {
-		return unsolved(`the network is still cut at the end; repair it with "heal"`)
+		return r.missingStep(step.triesHeal, "the network is still cut at the end", `repair it with "larry> heal"`)
 	}
 	r.query(ctx, "larry", "await converged")
 	spaces := r.query(ctx, "larry", "spaces")
@@ -65,4 +80,27 @@ func checkEscrow(ctx context.Context, r *run) error {
 			spaces.Get("total"), spaces.Get("taken"))
 	}
 	return nil
+}
+
+// explainThirdVehicle explains why the named node never refused a vehicle for lack of space during the partition.
+func explainThirdVehicle(r *run, name string) error {
+	problem := "during the partition, " + name + " must refuse a third vehicle because its share is used up"
+	i := r.lastStep(func(s step) bool { return s.Node == name && s.entering() != "" && s.refusal != "" })
+	if i < 0 {
+		return unsolved(`%s; add: ! %s> gate 1 enter "THIRD"`, problem, name)
+	}
+	s := r.steps[i]
+	var advice string
+	switch s.refusal {
+	case lot.Full:
+		return unsolved(`%s; move line %d after %s's two entries and before "heal"`, problem, s.Line, name)
+	case lot.Unknown, lot.Unreachable:
+		advice = fmt.Sprintf(`%s hasn't taken over that gate yet, so put "%[1]s> await members 1" and "%[1]s> await gates 1 node" before it`,
+			name)
+	default:
+		advice = `use a new plate, as in: ! ` + name + `> gate 1 enter "THIRD"`
+	}
+	missing := unsolved("%s, but line %d fails for another reason; %s", problem, s.Line, advice)
+	missing.Failure = s.quote()
+	return missing
 }

@@ -3,12 +3,14 @@
 // passes normally but fails with a planted bug.
 //
 // A grade must not depend on a race between a command and a message. If a change mustn't reach a node, it isn't enough
-// that it hasn't arrived yet; the active faults must block it (see network.go).
+// that it hasn't arrived yet; the active faults must block it (see network.go). Nor must a grade depend on the machine's
+// load, so a rule looks at a state before the step that can destroy it, and judge.go replays a run that lost time.
 //
 // Start reading at [Of], which lists each lesson's rules, and then run.go, which applies them.
 package exercise
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,12 +29,13 @@ type Exercise struct {
 	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
 	checkFailure func(*run) error                          // called when the session has failed with the bug
 	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
+	errNoRules   error                                     // set instead of all other fields if the lesson has no rules
 }
 
-// Of returns a lesson's exercise. For an unknown lesson it returns the zero Exercise, which has no rules of its own.
+// Of returns a lesson's exercise. If the lesson has no rules, grading fails with an error that says so.
 func Of(lesson int) Exercise {
-	return map[int]Exercise{
-		1: {checkEnd: checkStaleRead},
+	e, ok := map[int]Exercise{
+		1: {beforeStep: readBeforePause, checkEnd: checkStaleRead},
 		2: {checkEnd: checkDetour},
 		3: {
 			Bug:        "digests-compared-by-length",
@@ -50,12 +53,16 @@ func Of(lesson int) Exercise {
 			necessary:    needSharedGate,
 		},
 		5:  {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault, necessary: needExitAfterTwoEntries},
-		6:  {checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
+		6:  {beforeStep: findGatesBeforeCut, checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
 		7:  {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needGateAfterFault},
 		8:  {checkStep: checkEscrowStep, checkEnd: checkEscrow},
 		9:  {checkEnd: checkLostEntry},
 		10: {Bug: "lost-proposal-answered", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needChangeDuringFault},
 	}[lesson]
+	if !ok {
+		e.errNoRules = fmt.Errorf("lesson %d has no grading rules; add them to repl/lab/exercise", lesson)
+	}
+	return e
 }
 
 // Unsolved is the error for a wrong answer, as opposed to a failure to grade it.
@@ -63,7 +70,7 @@ type Unsolved struct {
 	Missing string // what is wrong, phrased for the student
 	Failure error  // the failing step's error, if a step failed
 
-	maybePulled bool // anti-entropy may have beaten the last steps, so a retry could pass
+	mayBeUnlucky bool // a correct answer can fail this way by losing a race, so it deserves another run
 }
 
 // Error returns u.Missing.
@@ -74,27 +81,30 @@ func unsolved(format string, args ...any) *Unsolved {
 }
 
 // Check grades script by playing it once on nodes. Unlike Judge, it can't plant a bug, so it only tests a necessary
-// condition for exposing it. Any error is an [*Unsolved] unless ctx is done.
+// condition for exposing it. A wrong answer gives an [*Unsolved].
 func (e Exercise) Check(ctx context.Context, opt session.Options, script *session.Script, nodes session.Nodes, ledger string) error {
-	played := &run{exercise: e, options: opt}
-	opt.Observer = played
-	report := session.Play(ctx, opt, script, nodes, ledger)
-	if report.Err == nil && e.necessary != nil {
-		report.Err = e.necessary(ctx, played)
+	if e.errNoRules != nil {
+		return e.errNoRules
 	}
-	return e.explain(ctx, report)
+	played := e.observe(&opt)
+	report := session.Play(ctx, opt, script, nodes, ledger)
+	return cmp.Or(played.explain(ctx, report.Err), played.unmet)
 }
 
-// explain turns the report of a run without the bug into a grade: nil, an *Unsolved, or ctx's error.
-func (e Exercise) explain(ctx context.Context, r session.Report) error {
-	_, isUnsolved := errors.AsType[*Unsolved](r.Err)
-	switch {
-	case ctx.Err() != nil:
+// explain turns the outcome of a run without the bug into a grade: nil, an *Unsolved, or ctx's error.
+func (r *run) explain(ctx context.Context, failure error) error {
+	if ctx.Err() != nil || failure == nil {
 		return ctx.Err()
-	case r.Err == nil, isUnsolved:
-		return r.Err
-	case e.Bug != "":
-		return &Unsolved{Missing: "one of its steps fails even without the bug", Failure: r.Err}
 	}
-	return &Unsolved{Missing: "one of its steps fails", Failure: r.Err}
+	if u, ok := errors.AsType[*Unsolved](failure); ok {
+		return u
+	}
+	problem := "one of its steps fails"
+	if r.exercise.Bug != "" {
+		problem += " even without the bug"
+	}
+	u := unsolved("%s: %s", problem, r.current.typed)
+	u.Failure = failure
+	u.mayBeUnlucky = r.current.before.paused[r.current.Node] // the node may have caught up before it ran the command
+	return u
 }

@@ -2,9 +2,20 @@ package exercise
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
+
+	"parking/repl/lab/session"
 )
+
+// findGatesBeforeCut records whether larry has gates before a cut. Soon after the cut that silences it, larry hears that
+// the others have claimed them.
+func findGatesBeforeCut(ctx context.Context, r *run, s session.Step) {
+	if s.Name == "link" && r.now.isRunning("larry") {
+		r.hadGatesAtCut = larryHasGates(ctx, r, "larry")
+	}
+}
 
 // checkFalseAlarmStep enforces lesson 6's rule that the only faults are the two cuts that silence larry, and watches for
 // the takeover.
@@ -26,10 +37,12 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 		return unsolved("line %d blocks messages to larry, but only messages from larry may be lost", s.Line)
 	case isCut && from != "larry":
 		return unsolved("the cut on line %d is not needed; use as few cuts as possible", s.Line)
-	case silencesLarry && !larryHasGates(ctx, r, "larry"):
-		return unsolved("larry has no gates on line %d, so the others have nothing to take over; "+
+	case silencesLarry && !r.hadGatesAtCut:
+		missing := unsolved("larry has no gates on line %d, so the others have nothing to take over; "+
 			"start larry first and leave the gates there", s.Line)
-	case s.is("await") && s.arg(0) == "gates" && isSilenced(s.before):
+		missing.mayBeUnlucky = true // a busy machine can raise a false alarm of its own
+		return missing
+	case awaitsGates(s) && s.refusal == "" && isSilenced(s.before):
 		// A successful await proves nothing by itself: "await gates 1 node" passes while larry still has every gate.
 		if larryHasGates(ctx, r, s.Node) {
 			return nil
@@ -40,6 +53,8 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	}
 	return nil
 }
+
+func awaitsGates(s step) bool { return s.Name == "await" && s.arg(0) == "gates" }
 
 // larryHasGates reports whether node believes that larry owns a gate.
 func larryHasGates(ctx context.Context, r *run, node string) bool {
@@ -56,11 +71,23 @@ func checkFalseAlarm(_ context.Context, r *run) error {
 	}
 	switch {
 	case !slices.ContainsFunc(r.networksSince(0), isSilenced):
-		return unsolved("larry's messages always reach gary or harry, so larry can refute every suspicion")
+		return r.missingStep(step.triesFault, "larry's messages always reach gary or harry, so larry can refute every suspicion", "")
 	case !r.hasSeenTakeover:
-		return unsolved(`it doesn't wait for the other nodes to take over larry's gates; add "gary> await gates 2 nodes" before "heal"`)
+		return r.missingStep(awaitsGates, "it doesn't wait for the other nodes to take over larry's gates", adviseOnTakeover(r))
 	case len(r.now.links) > 0:
-		return unsolved(`a link is still cut at the end; repair the network with "heal"`)
+		return r.missingStep(step.triesHeal, "a link is still cut at the end", `make "gary> heal" the last step`)
 	}
 	return nil
+}
+
+// adviseOnTakeover tells the student how to wait for the takeover, starting from the waits that the session already has.
+func adviseOnTakeover(r *run) string {
+	if i := r.lastStep(func(s step) bool { return awaitsGates(s) && isSilenced(s.before) }); i >= 0 {
+		return fmt.Sprintf(`the wait on line %d is over too soon, so use "gary> await members 2" followed by "gary> await gates 2 nodes"`,
+			r.steps[i].Line)
+	}
+	if i := r.lastStep(awaitsGates); i >= 0 {
+		return fmt.Sprintf(`"await gates" must come after both cuts and before "heal", unlike the one on line %d`, r.steps[i].Line)
+	}
+	return `add "gary> await gates 2 nodes" before "heal"`
 }

@@ -5,6 +5,7 @@ package exercise
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"parking/node/core/wait"
@@ -12,50 +13,55 @@ import (
 )
 
 const (
-	// maxRuns limits Judge's attempts when a correct answer may have lost a race. If a session drops only pushes, a pull
-	// can deliver the change too early. A resumed node can also catch up before it runs the command that was waiting.
-	maxRuns = 3
+	// maxTries limits Judge's attempts when a correct answer may have lost a race; see Unsolved.mayBeUnlucky.
+	maxTries = 3
 	// slowPace is the delay before each step of a slow run. It gives messages time to arrive unless a fault blocks them.
 	slowPace = 20 * time.Millisecond
+
+	// maxStall is how long the grader may go without running before that run is discarded. The exercises rely on nothing
+	// finer than a delay of one second, and on the time that nodes take to declare a peer dead.
+	maxStall = 500 * time.Millisecond
+	// maxStalledRuns limits the discarded runs in a row, so that a machine that always stalls still gets a grade.
+	maxStalledRuns = 2
 )
 
 // Judge grades script on real processes, and returns an [*Unsolved] if the answer is wrong. If e.Bug is set, the script
-// must also fail on buggyExe, a build of parking with that bug.
-func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session.Script, buggyExe string) (err error) {
-	show := cfg.Show
-	for range maxRuns {
-		played := &run{exercise: e, options: cfg.Options}
-		cfg.Observer = played
-		var report session.Report
-		report, err = play(ctx, cfg, script)
-		if err == nil {
-			err = e.explain(ctx, report)
-		}
-		missing, ok := errors.AsType[*Unsolved](err)
-		if !ok {
-			break
-		}
-		failedAtPausedNode := missing.Failure != nil && played.atPausedNode
-		mayHaveLostRace := missing.maybePulled || failedAtPausedNode
-		if !mayHaveLostRace {
-			break
-		}
-		cfg.Show = session.ShowNothing
+// must also fail on buggyExe, a build that differs from cfg.Exe only in that bug.
+func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session.Script, buggyExe string) error {
+	if e.errNoRules != nil {
+		return e.errNoRules
 	}
+	clean, err := e.playWithoutBug(ctx, cfg, script)
 	if err != nil || e.Bug == "" {
 		return err
 	}
 	cfg.Exe = buggyExe
-	failure, err := e.exposeBug(ctx, cfg, script)
+	failure, err := e.exposeBug(ctx, cfg, script, clean.unmet)
 	if err != nil {
 		return err
 	}
-	return show(ctx, session.Scene{Answer: "your session exposes the bug " + e.Bug + ":\n" + failure.Error() + "\n"})
+	return cfg.Show(ctx, session.Scene{Answer: "your session exposes the bug " + e.Bug + ":\n" + failure.Error() + "\n"})
+}
+
+// playWithoutBug applies the exercise's rules to script, and returns the run that passed. Only the first run is shown.
+func (e Exercise) playWithoutBug(ctx context.Context, cfg session.Config, script *session.Script) (*run, error) {
+	for try := 1; ; try++ {
+		played, report, err := e.play(ctx, cfg, script)
+		if err != nil {
+			return nil, err
+		}
+		err = played.explain(ctx, report.Err)
+		missing, ok := errors.AsType[*Unsolved](err)
+		if !ok || !missing.mayBeUnlucky || try == maxTries {
+			return played, err
+		}
+		cfg.Show = session.ShowNothing
+	}
 }
 
 // exposeBug plays script on the buggy build and returns the resulting failure. The script must fail both at full speed
-// and slowly, which rules out answers that rely on a race.
-func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *session.Script) (failure, err error) {
+// and slowly, which rules out answers that rely on a race. unmet, if non-nil, says why it can't trigger the bug.
+func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *session.Script, unmet error) (failure, err error) {
 	for _, pace := range []time.Duration{0, slowPace} {
 		cfg.Show = func(ctx context.Context, c session.Scene) error {
 			if c.Command != "" {
@@ -64,17 +70,18 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 			return nil
 		}
 		// Leave out the checks, so that any failure comes from the script itself.
-		played := &run{exercise: Exercise{beforeStep: e.beforeStep}, options: cfg.Options}
-		cfg.Observer = played
-		r, err := play(ctx, cfg, script)
+		played, r, err := Exercise{beforeStep: e.beforeStep}.play(ctx, cfg, script)
 		switch {
 		case err != nil:
 			return nil, err
+		case r.Err == nil && failure == nil && unmet != nil:
+			return nil, unsolved("it still passes with the bug %s; %v", e.Bug, unmet)
 		case r.Err == nil && failure == nil:
-			return nil, unsolved("it still passes with the bug %s; add expected output that the bug would change", e.Bug)
+			return nil, unsolved("it still passes with the bug %s, so either it never triggers the bug or no step checks "+
+				"an answer that the bug changes", e.Bug)
 		case r.Err == nil:
 			return nil, unsolved("it fails with the bug %s only when a command wins a race against a message; "+
-				"use a fault to delay or block that message", e.Bug)
+				"use a fault to block that message, or to delay it by a second", e.Bug)
 		case e.checkFailure != nil:
 			if err := e.checkFailure(played); err != nil {
 				return nil, err
@@ -85,13 +92,49 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 	return failure, nil
 }
 
-// play plays script on a fresh cluster. The error covers setup and cancellation; a failing step is in the report.
-func play(ctx context.Context, cfg session.Config, script *session.Script) (session.Report, error) {
-	p, err := session.Open(cfg, script)
-	if err != nil {
-		return session.Report{}, err
+// play plays script on a fresh cluster, and again if the machine stalled meanwhile, whatever the outcome. The error covers
+// setup and cancellation; a failing step is in the report.
+func (e Exercise) play(ctx context.Context, cfg session.Config, script *session.Script) (*run, session.Report, error) {
+	for stalledRuns := 0; ; stalledRuns++ {
+		observed := cfg
+		played := e.observe(&observed.Options)
+		p, err := session.Open(observed, script)
+		if err != nil {
+			return nil, session.Report{}, err
+		}
+		var report session.Report
+		stall := longestStall(func() { report = p.Play(ctx) })
+		_ = p.Close() // a slow link can delay shutdown without making the answer wrong
+		if stall < maxStall || stalledRuns == maxStalledRuns || ctx.Err() != nil {
+			return played, report, ctx.Err()
+		}
+		if cfg.Note != nil {
+			cfg.Note(fmt.Sprintf("note: this computer stalled for %.1f s, so the check plays your session again", stall.Seconds()))
+		}
 	}
-	defer p.Close() // ignore the error: a slow link can delay shutdown without making the answer wrong
-	report := p.Play(ctx)
-	return report, ctx.Err()
+}
+
+// longestStall calls f, and returns the longest time meanwhile for which this process didn't get to run.
+func longestStall(f func()) time.Duration {
+	done := make(chan struct{})
+	result := make(chan time.Duration)
+	last := time.Now()
+	go func() {
+		ticker := time.NewTicker(maxStall / 20)
+		defer ticker.Stop()
+		var longest time.Duration
+		for {
+			select {
+			case <-ticker.C:
+				longest = max(longest, time.Since(last))
+				last = time.Now()
+			case <-done:
+				result <- max(longest, time.Since(last))
+				return
+			}
+		}
+	}()
+	f()
+	close(done)
+	return <-result
 }

@@ -7,7 +7,7 @@ import (
 
 // Bugs can't be planted in the browser, so Check instead tests a necessary condition for triggering each one. The
 // conditions are deliberately loose, since they must never reject an answer that Judge accepts. They count refused
-// commands too, which might succeed with the bug.
+// commands too, which might succeed with the bug. Judge uses them only to explain why a session passes with the bug.
 
 // needMissedChange (lesson 3) requires a change during a fault. A takeover counts, since claims replicate like any change.
 func needMissedChange(ctx context.Context, r *run) error {
@@ -15,7 +15,7 @@ func needMissedChange(ctx context.Context, r *run) error {
 	if err == nil {
 		return nil
 	}
-	for _, name := range r.now.running {
+	for _, name := range r.now.awake() {
 		hasTakeover := r.query(ctx, name, "gates").Get("gates.#(epoch>1)").Exists()
 		if hasTakeover {
 			return nil

@@ -52,12 +52,15 @@ func (n network) hasSameProcess(node string, other network) bool {
 // allNodes returns every node started so far, sorted by name.
 func (n network) allNodes() []string { return slices.Sorted(maps.Keys(n.started)) }
 
+// awake returns the running nodes that aren't paused.
+func (n network) awake() []string {
+	return slices.DeleteFunc(slices.Clone(n.running), func(name string) bool { return n.paused[name] })
+}
+
 // firstUnpaused picks a node to query, settling for a paused one if it must. At least one node must be running.
 func (n network) firstUnpaused() string {
-	for _, name := range n.running {
-		if !n.paused[name] {
-			return name
-		}
+	if awake := n.awake(); len(awake) > 0 {
+		return awake[0]
 	}
 	return n.running[0]
 }
@@ -73,6 +76,12 @@ func (n network) isCut(from, to string) bool {
 
 func (n network) dropsPushes(from, to string) bool {
 	return n.has(from, to, func(l link) bool { return l.dropsPushes })
+}
+
+// hasLeakyFault reports whether any fault only holds changes up: a delayed message arrives in the end, and a pull makes up
+// for a dropped push.
+func (n network) hasLeakyFault() bool {
+	return slices.ContainsFunc(n.links, func(l link) bool { return l.isSlow || l.dropsPushes })
 }
 
 // pushReaches reports whether one node's pushes can promptly reach another, directly or by gossip. It is a breadth-first

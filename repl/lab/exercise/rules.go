@@ -3,32 +3,52 @@ package exercise
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
+
+	"parking/node"
+	"parking/repl/lab/session"
 )
+
+// stalePlate is the vehicle of lesson 1.
+const stalePlate = "ABC 123"
+
+// readBeforePause records gary's list just before another node pauses it. Asking afterwards would resume gary, and race
+// against the pushes that are waiting for it. Raft is left out, because its "read" doesn't answer from gary's own copy.
+func readBeforePause(ctx context.Context, r *run, s session.Step) {
+	if s.Name != "pause" || r.current.arg(0) != "gary" {
+		return
+	}
+	canRead := r.ledger == node.Ledger && s.Node != "gary" && slices.Contains(r.now.awake(), "gary")
+	r.hasPausedWithPlate = false
+	if canRead {
+		atGary, _ := r.plates(ctx, "gary") // checkStaleRead reads again if this fails
+		r.hasPausedWithPlate = slices.Contains(atGary, stalePlate)
+	}
+}
 
 // checkStaleRead grades lesson 1: gary must still list a vehicle that has left, because a fault blocks the exit.
 func checkStaleRead(ctx context.Context, r *run) error {
-	const plate = "ABC 123"
+	const plate = stalePlate
 	if err := r.requireRunning("larry", "gary"); err != nil {
 		return err
 	}
 	i := r.lastStep(func(s step) bool { return s.leaving() == plate && s.refusal == "" })
 	if i < 0 {
-		return unsolved("the vehicle %s must enter and then leave, but no step records its exit", plate)
+		triesExit := func(s step) bool { return s.leaving() != "" }
+		return r.missingStep(triesExit, "the vehicle "+plate+" must enter and then leave, but no step records its exit", "")
 	}
 	exit := r.steps[i]
+	if r.hasPausedWithPlate {
+		r.forgetEndedPauses(ctx)
+	}
 	if slices.ContainsFunc(r.networksSince(i), func(n network) bool { return n.pushReaches(exit.Node, "gary") }) {
-		return unsolved("the exit on line %d can reach gary; a fault must block it from that line on", exit.Line)
+		problem := fmt.Sprintf("the exit on line %d can reach gary", exit.Line)
+		return r.missingStep(step.triesFault, problem, "a fault must block it from that line to the end")
 	}
-	atGary, err := r.plates(ctx, "gary")
-	if err != nil {
+	if err := checkGaryLists(ctx, r); err != nil {
 		return err
-	}
-	if !slices.Contains(atGary, plate) {
-		missing := unsolved("gary doesn't list %s at the end; it must receive the entry but not the exit", plate)
-		missing.maybePulled = r.now.dropsPushes(exit.Node, "gary")
-		return missing
 	}
 	atLarry, err := r.plates(ctx, "larry")
 	if err != nil {
@@ -44,6 +64,19 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	return nil
 }
 
+func checkGaryLists(ctx context.Context, r *run) error {
+	if r.now.paused["gary"] && r.hasPausedWithPlate {
+		return nil
+	}
+	atGary, err := r.plates(ctx, "gary")
+	if err != nil || slices.Contains(atGary, stalePlate) {
+		return err
+	}
+	missing := unsolved("gary doesn't list %s at the end; it must receive the entry but not the exit", stalePlate)
+	missing.mayBeUnlucky = true // the fault may have overtaken the entry, or only have held the exit up
+	return missing
+}
+
 // checkDetour grades lesson 2: with the direct link cut, a third node must relay larry's changes to gary.
 func checkDetour(ctx context.Context, r *run) error {
 	const plate = "DETOUR 1"
@@ -51,9 +84,13 @@ func checkDetour(ctx context.Context, r *run) error {
 	if err := r.requireRunning("larry", "gary"); err != nil {
 		return err
 	}
+	const problem = "larry can still send messages to gary at the end"
+	lastWithCut := r.lastStep(func(s step) bool { return s.before.isCut("larry", "gary") })
 	switch {
+	case !r.now.isCut("larry", "gary") && lastWithCut >= 0:
+		return unsolved("%s, because line %d repairs that link", problem, r.steps[lastWithCut].Line)
 	case !r.now.isCut("larry", "gary"):
-		return unsolved("larry can still send messages to gary at the end; cut that link")
+		return r.missingStep(step.triesFault, problem, "cut that link")
 	case len(r.now.started) > enoughNodes:
 		return unsolved("it starts %d nodes, but you can do it with fewer", len(r.now.started))
 	}
@@ -72,9 +109,15 @@ func checkLostEntry(ctx context.Context, r *run) error {
 	if err := r.requireRunning("gary"); err != nil {
 		return err
 	}
-	var missing error = unsolved(`larry never answers "ok" to a "track_entry"`)
+	for _, name := range r.now.running {
+		if r.now.paused[name] {
+			r.query(ctx, name, "status") // resumes it, so that it receives any push that is waiting before it is read
+		}
+	}
+	triesEntry := func(s step) bool { return s.Name == "track_entry" && s.Node == "larry" }
+	var missing error = r.missingStep(triesEntry, `larry never answers "ok" to a "track_entry"`, "")
 	for i, s := range r.steps {
-		if s.is("track_entry") && s.Node == "larry" && missing != nil {
+		if triesEntry(s) && s.refusal == "" && missing != nil {
 			missing = checkIsLost(ctx, r, i)
 		}
 	}
@@ -103,7 +146,8 @@ func checkIsLost(ctx context.Context, r *run, i int) error {
 			return n.hasSameProcess("larry", entry.before) && n.hasSameProcess(name, r.now) && n.pushReaches("larry", name)
 		}
 		if name != "larry" && slices.ContainsFunc(r.networksSince(i), deliversEntry) {
-			return unsolved("the entry on line %d can reach %s; a fault must block it for as long as larry is up", entry.Line, name)
+			problem := fmt.Sprintf("the entry on line %d can reach %s", entry.Line, name)
+			return r.missingStep(step.triesFault, problem, "a fault must block it from that line on, for as long as larry is up")
 		}
 		plates, err := r.plates(ctx, name)
 		if err != nil {
@@ -111,7 +155,7 @@ func checkIsLost(ctx context.Context, r *run, i int) error {
 		}
 		if slices.Contains(plates, plate) {
 			missing := unsolved("%s must be gone from every node at the end, but %s still lists it", plate, name)
-			missing.maybePulled = entry.before.dropsPushes("larry", name)
+			missing.mayBeUnlucky = entry.before.hasLeakyFault()
 			return missing
 		}
 	}

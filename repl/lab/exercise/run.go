@@ -9,56 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/tidwall/gjson"
 
 	"parking/lot"
 	"parking/repl"
 	"parking/repl/lab/session"
 )
-
-// A step is a session step that has been played, with its outcome.
-type step struct {
-	session.Step
-	refusal lot.Code // the command's error code, or empty on success
-	before  network  // state when the step began
-}
-
-// is reports whether s is one of the named commands and succeeded.
-func (s step) is(names ...string) bool { return s.refusal == "" && slices.Contains(names, s.Name) }
-
-// arg returns argument i, or "" if there is none.
-func (s step) arg(i int) string {
-	if i >= len(s.Args) {
-		return ""
-	}
-	return s.Args[i]
-}
-
-// entering returns the plate if s is an attempted entry, or "" otherwise.
-func (s step) entering() string { return s.plate("track_entry", "enter") }
-
-// leaving returns the plate if s is an attempted exit, or "" otherwise.
-func (s step) leaving() string { return s.plate("track_exit", "exit") }
-
-func (s step) plate(command, gateAction string) string {
-	switch {
-	case s.Name == command:
-		return strings.TrimSpace(s.arg(0))
-	case s.Name == "gate" && s.arg(1) == gateAction:
-		return strings.TrimSpace(s.arg(2))
-	}
-	return ""
-}
-
-// usesGate reports whether s tries to send a vehicle through a gate.
-func (s step) usesGate() bool {
-	if s.Name != "gate" {
-		return false
-	}
-	return s.entering() != "" || s.leaving() != ""
-}
-
-func (s step) stopsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
 
 // A run is the [session.Observer] that records one playthrough of an answer and applies the exercise's rules to it.
 type run struct {
@@ -67,12 +24,40 @@ type run struct {
 	nodes    session.Nodes
 	ledger   string
 
-	steps        []step // played so far
-	now          network
-	atPausedNode bool // the latest step was sent to a paused node
+	steps   []step // played so far
+	current step   // being played, or else the last one
+	now     network
+	unmet   error // the result of the exercise's necessary condition
 
-	hasSeenTakeover  bool // lesson 6: the others took over larry's gates while it was silenced
-	hasSeenOvercount bool // lesson 4: a gate's counter exceeded its real traffic
+	hasPausedWithPlate bool // lesson 1: gary listed the vehicle when it was last paused
+	hasSeenOvercount   bool // lesson 4: a gate's counter exceeded its real traffic
+	hadGatesAtCut      bool // lesson 6: larry had a gate just before the latest cut
+	hasSeenTakeover    bool // lesson 6: the others took over larry's gates while it was silenced
+}
+
+// observe starts a run of e, and hooks it into opt.
+func (e Exercise) observe(opt *session.Options) *run {
+	r := &run{exercise: e, options: *opt}
+	opt.Observer = r
+	opt.Show = r.show
+	return r
+}
+
+// show passes a scene on, and keeps the current step's text for feedback. It aborts a command that can never be answered.
+func (r *run) show(ctx context.Context, c session.Scene) error {
+	if err := r.options.Show(ctx, c); err != nil {
+		return err
+	}
+	switch {
+	case c.Answer != "":
+		r.current.answer = text.StripEscape(c.Answer)
+	case c.Command != "":
+		r.current.typed = c.Typed()
+		if c.Node != "" {
+			return r.requireAwakeNode(c.Node)
+		}
+	}
+	return nil
 }
 
 // Begin implements session.Observer.
@@ -84,15 +69,19 @@ func (r *run) Begin(nodes session.Nodes, ledger string) {
 
 // BeforeStep implements session.Observer.
 func (r *run) BeforeStep(ctx context.Context, s session.Step) {
-	r.atPausedNode = r.now.paused[s.Node]
+	r.current = step{Step: s, before: r.now}
+	if r.current.stopsNode() && len(r.now.awake()) == 1 {
+		r.forgetEndedPauses(ctx) // there may be nobody to ask afterwards
+	}
 	if r.exercise.beforeStep != nil {
 		r.exercise.beforeStep(ctx, r, s)
 	}
 }
 
 // AfterStep implements session.Observer.
-func (r *run) AfterStep(ctx context.Context, played session.Step, refusal lot.Code) error {
-	s := step{Step: played, refusal: refusal, before: r.now}
+func (r *run) AfterStep(ctx context.Context, _ session.Step, refusal lot.Code) error {
+	s := r.current
+	s.refusal = refusal
 	r.steps = append(r.steps, s)
 	r.updateNetwork(ctx, s)
 	switch {
@@ -108,10 +97,15 @@ func (r *run) AfterStep(ctx context.Context, played session.Step, refusal lot.Co
 
 // End implements session.Observer.
 func (r *run) End(ctx context.Context) error {
-	if r.exercise.checkEnd == nil {
-		return nil
+	if r.exercise.checkEnd != nil {
+		if err := r.exercise.checkEnd(ctx, r); err != nil {
+			return err
+		}
 	}
-	return r.exercise.checkEnd(ctx, r)
+	if r.exercise.necessary != nil {
+		r.unmet = r.exercise.necessary(ctx, r)
+	}
+	return nil
 }
 
 // updateNetwork advances r.now past s. It clones the maps because earlier steps still refer to them.
@@ -127,14 +121,7 @@ func (r *run) updateNetwork(ctx context.Context, s step) {
 			r.now.started[name] = s.Line
 		}
 	}
-	healsAll := s.is("heal") && len(s.Args) == 0
-	maps.DeleteFunc(r.now.paused, func(name string, _ bool) bool {
-		isResumed := s.is("resume", "heal", "restart") && slices.Contains(s.Args, name)
-		return healsAll || isResumed || name == s.Node || !r.now.isRunning(name)
-	})
-	if s.is("pause") {
-		r.now.paused[s.arg(0)] = true
-	}
+	r.updatePauses(s)
 	// "faults" is slow, especially with a paused node, so run it only if the links may have changed.
 	startsDuringFault := s.is("start", "restart") && len(r.now.links) > 0
 	if s.is("partition", "isolate", "link", "heal") || startsDuringFault {
@@ -184,6 +171,9 @@ func (r *run) requireRunning(names ...string) error {
 		if !r.now.isRunning(name) {
 			return unsolved("a node named %s must be running at the end", name)
 		}
+		if err := r.requireAwakeNode(name); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -207,11 +197,27 @@ func (r *run) networksSince(i int) (all []network) {
 // stepsSinceFault returns the steps from the first network fault, pause or node exit onward, or nil if there was none.
 func (r *run) stepsSinceFault() []step {
 	for i, s := range r.steps {
-		if s.is("partition", "isolate", "link", "pause") || s.stopsNode() {
+		isFault := s.triesFault() && s.refusal == ""
+		if isFault || s.stopsNode() {
 			return r.steps[i:]
 		}
 	}
 	return nil
+}
+
+// missingStep reports a problem that a step of the kind matched by isAttempt would solve. If the session has such a step
+// but it failed, missingStep quotes that step instead of giving the advice to add one.
+func (r *run) missingStep(isAttempt func(step) bool, problem, advice string) *Unsolved {
+	i := r.lastStep(isAttempt)
+	switch {
+	case i >= 0 && r.steps[i].refusal != "":
+		u := unsolved("%s; line %d tries, but fails", problem, r.steps[i].Line)
+		u.Failure = r.steps[i].quote()
+		return u
+	case advice != "":
+		return unsolved("%s; %s", problem, advice)
+	}
+	return unsolved("%s", problem)
 }
 
 // lastStep returns the index of the last matching step, or -1.

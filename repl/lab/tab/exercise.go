@@ -32,25 +32,29 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 		return nil
 	}
 	script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer))
-	if err == nil {
-		t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
-		err = exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger)
+	if err != nil {
+		t.showResult(&exercise.Unsolved{Missing: err.Error()})
+		return
 	}
-	t.showResult(err)
+	t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
+	t.showResult(exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger))
 }
 
 // showResult puts the exercise's outcome on the slide. A nil failure means that the check passed.
 func (t *Tab) showResult(failure error) {
 	l := t.lesson
 	bug := exercise.Of(l.Number).Bug
+	missing, isUnsolved := errors.AsType[*exercise.Unsolved](failure)
 	t.slides.Update(func(s *watch.Slide) {
 		s.Session = "Exercise for lesson " + l.Title
 		s.Headings = ""
 		s.IsRight = failure == nil
 		switch {
-		case failure != nil:
-			s.Text = describeFailure(failure, *t.setup.Answer)
+		case isUnsolved:
+			s.Text = describeFailure(missing, *t.setup.Answer)
 			s.Outcome = "Change your session and check it again. If you get stuck, open “One answer” below it."
+		case failure != nil:
+			s.Outcome = "Your session wasn't checked: " + failure.Error() + "."
 		case bug != "":
 			s.Text = fmt.Sprintf("<p>Every step worked. But the session must also fail with the bug <code>%s</code>, "+
 				"which a browser can't test. Save it as <code>my.park</code> in a clone of parking and run "+
@@ -65,9 +69,9 @@ func (t *Tab) showResult(failure error) {
 const pauseNote = "(A browser tab can't freeze a node, so here <code>pause</code> only cuts it off and the node keeps running.)"
 
 // describeFailure explains, in HTML, why answer doesn't solve the exercise.
-func describeFailure(failure error, answer string) string {
-	text := "<p>Your session does not solve the exercise yet: " + html.EscapeString(failure.Error()) + ".</p>"
-	if missing, ok := errors.AsType[*exercise.Unsolved](failure); ok && missing.Failure != nil {
+func describeFailure(missing *exercise.Unsolved, answer string) string {
+	text := "<p>Your session does not solve the exercise yet: " + html.EscapeString(missing.Missing) + ".</p>"
+	if missing.Failure != nil {
 		text += "<pre>" + html.EscapeString(missing.Failure.Error()) + "</pre>"
 		if strings.Contains(answer, "> pause ") {
 			text += "<p>" + pauseNote + " Your session may still pass if you run <code>parking learn</code> in a terminal.</p>"
