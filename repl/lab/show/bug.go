@@ -113,16 +113,22 @@ func goBuild(ctx context.Context, root, exe string, flags ...string) error {
 	const noWorkspace = "GOWORK=off" // a go.work above the clone may not list it
 	args := slices.Concat([]string{"build", "-buildvcs=false", "-o", exe}, flags, []string{"./cmd/parking"})
 	_, err := runIn(ctx, root, noWorkspace, "go", args...)
-	if err == nil || ctx.Err() != nil {
-		return err
-	}
-	caches, _ := runIn(ctx, root, "GOTOOLCHAIN=local", "go", "env", "GOCACHE", "GOMODCACHE")
-	for dir := range strings.SplitSeq(strings.TrimSuffix(caches, "\n"), "\n") {
-		if _, statErr := os.Stat(dir); statErr != nil { // the build would have created it if it could
-			return fmt.Errorf("this needs Go's caches; set HOME, or both GOCACHE and GOMODCACHE, to a writable directory (%w)", err)
-		}
+	if err != nil && isMissingCache(ctx, root) { // Go's own error may blame the overlay
+		return errors.New("building needs Go's caches; set HOME, or both GOCACHE and GOMODCACHE, to a writable directory")
 	}
 	return err
+}
+
+// isMissingCache reports whether Go has no place for its build cache or its module cache.
+func isMissingCache(ctx context.Context, root string) bool {
+	dirs, _ := runIn(ctx, root, "GOTOOLCHAIN=local", "go", "env", "GOCACHE", "GOMODCACHE") // empty on error
+	for line := range strings.Lines(dirs) {
+		dir := strings.TrimSuffix(line, "\n")
+		if !filepath.IsAbs(dir) || os.MkdirAll(dir, 0o777) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // runIn runs a program in dir with one extra environment variable, and returns its standard output.

@@ -196,7 +196,7 @@ func TestBuildWithBugNamesTheCause(t *testing.T) {
 		{"syntax error", func(t *testing.T) {
 			writeSource(t, "cmd/parking/main.go", "package main\n\nfunc main() {\n")
 		}, "the bug word: exit status 1: # parking/cmd/parking"},
-		{"no build cache", func(t *testing.T) { t.Setenv("GOCACHE", "off") }, "this needs Go's caches"},
+		{"no build cache", func(t *testing.T) { t.Setenv("GOCACHE", "off") }, "building needs Go's caches"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
