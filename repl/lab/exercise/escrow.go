@@ -95,8 +95,8 @@ func explainThirdVehicle(r *run, name string) error {
 	case lot.Full:
 		return unsolved(`%s; move line %d after %s's two entries and before "heal"`, problem, s.Line, name)
 	case lot.Unknown, lot.Unreachable:
-		advice = fmt.Sprintf(`%s hasn't taken over that gate yet, so put "%[1]s> await members 1" and "%[1]s> await gates 1 node" before it`,
-			name)
+		advice = fmt.Sprintf(`%s hasn't taken over that gate yet, `+
+			`so put "%[1]s> await members 1" and "%[1]s> await gates 1 node" before it`, name)
 	default:
 		advice = `use a new plate, as in: ! ` + name + `> gate 1 enter "THIRD"`
 	}

@@ -139,8 +139,8 @@ func runIn(ctx context.Context, dir, variable, program string, args ...string) (
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
 	out, err := c.Output()
-	if err != nil && stderr.Len() > 0 {
-		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.Bytes()))
+	if err != nil {
+		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)+stderr.String()))
 	}
 	return string(out), err
 }
