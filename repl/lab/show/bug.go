@@ -110,18 +110,23 @@ func findPatch(root, bug string) (path string, err error) {
 // goBuild builds the clone at root. It adds no flag that affects compilation, such as -trimpath, so that it can reuse
 // what the user's own builds have cached.
 func goBuild(ctx context.Context, root, exe string, flags ...string) error {
-	const noWorkspace = "GOWORK=off" // a go.work above the clone may not list it
+	env := []string{"GOWORK=off"} // a go.work above the clone may not list it
+	_, err := os.Stat(filepath.Join(root, "vendor"))
+	if err == nil && isMissingCache(ctx, root, nil, "GOMODCACHE") { // -overlay wants one even if it stays unused
+		env = append(env, "GOMODCACHE="+filepath.Join(filepath.Dir(exe), "modules"))
+	}
 	args := slices.Concat([]string{"build", "-buildvcs=false", "-o", exe}, flags, []string{"./cmd/parking"})
-	_, err := runIn(ctx, root, noWorkspace, "go", args...)
-	if err != nil && isMissingCache(ctx, root) { // Go's own error may blame the overlay
+	_, err = runIn(ctx, root, env, "go", args...)
+	if err != nil && isMissingCache(ctx, root, env, "GOCACHE", "GOMODCACHE") { // Go's own error may blame the overlay
 		return errors.New("building needs Go's caches; set HOME, or both GOCACHE and GOMODCACHE, to a writable directory")
 	}
 	return err
 }
 
-// isMissingCache reports whether Go has no place for its build cache or its module cache.
-func isMissingCache(ctx context.Context, root string) bool {
-	dirs, _ := runIn(ctx, root, "GOTOOLCHAIN=local", "go", "env", "GOCACHE", "GOMODCACHE") // empty on error
+// isMissingCache reports whether Go has no place for one of the caches, which are named by their variables.
+func isMissingCache(ctx context.Context, root string, env []string, caches ...string) bool {
+	env = append(slices.Clip(env), "GOTOOLCHAIN=local")                           // downloading another toolchain would need the caches
+	dirs, _ := runIn(ctx, root, env, "go", append([]string{"env"}, caches...)...) // empty on error
 	for line := range strings.Lines(dirs) {
 		dir := strings.TrimSuffix(line, "\n")
 		if !filepath.IsAbs(dir) || os.MkdirAll(dir, 0o777) != nil {
@@ -131,11 +136,11 @@ func isMissingCache(ctx context.Context, root string) bool {
 	return false
 }
 
-// runIn runs a program in dir with one extra environment variable, and returns its standard output.
-func runIn(ctx context.Context, dir, variable, program string, args ...string) (string, error) {
+// runIn runs a program in dir with extra environment variables, and returns its standard output.
+func runIn(ctx context.Context, dir string, env []string, program string, args ...string) (string, error) {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Dir = dir
-	c.Env = append(c.Environ(), variable) // unlike os.Environ, this sets PWD to dir
+	c.Env = append(c.Environ(), env...) // unlike os.Environ, this sets PWD to dir
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
 	out, err := c.Output()

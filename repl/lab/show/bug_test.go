@@ -126,6 +126,19 @@ func TestBuildWithBugInAnyClone(t *testing.T) {
 			symlink(t, "missing", filepath.Join(root, ".git", "link"))
 			return root
 		}},
+		{"vendored, with only a build cache", func(t *testing.T, _, root string) string {
+			writeSource(t, filepath.Join(root, "vendor", "modules.txt"), "")
+			cache, err := exec.Command("go", "env", "GOCACHE").Output()
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
+			for _, name := range []string{"HOME", "GOPATH", "GOMODCACHE"} {
+				t.Setenv(name, "")
+			}
+			t.Setenv("GOTOOLCHAIN", "local") // another toolchain would be in the module cache
+			return root
+		}},
 		{"under another workspace", func(t *testing.T, parent, root string) string {
 			writeSource(t, filepath.Join(parent, "go.work"), "go 1.21\n")
 			return root

@@ -21,7 +21,8 @@ func writeOverlay(ctx context.Context, root, patch, dir string) (path string, er
 	}
 	apply := func(flags ...string) (string, error) {
 		// Keep git from discovering a repository above dir and applying the patch there.
-		return runIn(ctx, source, "GIT_CEILING_DIRECTORIES="+dir, "git", slices.Concat([]string{"apply"}, flags, []string{patch})...)
+		env := []string{"GIT_CEILING_DIRECTORIES=" + dir}
+		return runIn(ctx, source, env, "git", slices.Concat([]string{"apply"}, flags, []string{patch})...)
 	}
 	newNames, err := apply("--numstat", "-z")
 	if err != nil {
