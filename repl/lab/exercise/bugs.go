@@ -26,9 +26,9 @@ func checkLostPush(ctx context.Context, r *run) error {
 	change := r.lastStep(func(s step) bool { return s.is(changeCommands...) })
 	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
 		line := r.steps[change].Line
-		triesWait := func(s step) bool { return s.Name == "await" && s.Line < line }
+		triesWait := func(s step) bool { return s.Name == "await" && s.arg(0) == "converged" && s.Line < line }
 		problem := fmt.Sprintf("line %d changes the lot without first waiting for the replicas to converge", line)
-		return r.missingStep(triesWait, problem, `add "larry> await converged" before it`)
+		return r.missingStep(triesWait, problem, fmt.Sprintf(`add "%s> await converged" before it`, r.steps[change].Node))
 	}
 	return checkHasFault(ctx, r)
 }

@@ -16,6 +16,12 @@ func isPartitioned(n network) bool { return n.isCut("larry", "gary") && n.isCut(
 
 // checkEscrowStep enforces lesson 8's rule that vehicles enter only during the partition and within their node's share.
 func checkEscrowStep(ctx context.Context, r *run, s step) error {
+	if missing := checkWaitsForTakeover(r); missing != nil {
+		if s.refusal != "" {
+			missing.Failure = s.quote()
+		}
+		return missing
+	}
 	plate := s.entering()
 	share := shares[s.Node]
 	switch {
@@ -95,10 +101,11 @@ func explainThirdVehicle(r *run, name string) error {
 	case lot.Full:
 		return unsolved(`%s; move line %d after %s's two entries and before "heal"`, problem, s.Line, name)
 	case lot.Unknown, lot.Unreachable:
-		advice = fmt.Sprintf(`%s hasn't taken over that gate yet, `+
-			`so put "%[1]s> await members 1" and "%[1]s> await gates 1 node" before it`, name)
+		advice = name + " hasn't taken over that gate yet, so " + adviseWaiting(name)
+	case lot.Present:
+		advice = "use a new plate"
 	default:
-		advice = `use a new plate, as in: ! ` + name + `> gate 1 enter "THIRD"`
+		advice = `write it like this: ! ` + name + `> gate 1 enter "THIRD"`
 	}
 	missing := unsolved("%s, but line %d fails for another reason; %s", problem, s.Line, advice)
 	missing.Failure = s.quote()

@@ -26,6 +26,7 @@ type Exercise struct {
 	ledger       string                                    // the ledger that an answer must use
 	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
 	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug
+	explainStep  func(*run) *Unsolved                      // may find the reason why a step failed in a run without the bug
 	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
 	checkFailure func(*run) error                          // called when the session has failed with the bug
 	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
@@ -55,7 +56,7 @@ func Of(lesson int) Exercise {
 		5:  {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault, necessary: needExitAfterTwoEntries},
 		6:  {beforeStep: findGatesBeforeCut, checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
 		7:  {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needGateAfterFault},
-		8:  {checkStep: checkEscrowStep, checkEnd: checkEscrow},
+		8:  {beforeStep: findOwnersBeforeCut, checkStep: checkEscrowStep, explainStep: checkWaitsForTakeover, checkEnd: checkEscrow},
 		9:  {checkEnd: checkLostEntry},
 		10: {Bug: "lost-proposal-answered", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needChangeDuringFault},
 	}[lesson]
@@ -104,6 +105,9 @@ func (r *run) explain(ctx context.Context, failure error) error {
 		problem += " even without the bug"
 	}
 	u := unsolved("%s: %s", problem, r.current.typed)
+	if r.exercise.explainStep != nil {
+		u = cmp.Or(r.exercise.explainStep(r), u)
+	}
 	u.Failure = failure
 	u.mayBeUnlucky = r.current.before.paused[r.current.Node] // the node may have caught up before it ran the command
 	return u

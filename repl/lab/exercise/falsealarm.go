@@ -42,7 +42,7 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 			"start larry first and leave the gates there", s.Line)
 		missing.mayBeUnlucky = true // a busy machine can raise a false alarm of its own
 		return missing
-	case awaitsGates(s) && s.refusal == "" && isSilenced(s.before):
+	case awaitsTakeover(s) && s.refusal == "":
 		// A successful await proves nothing by itself: "await gates 1 node" passes while larry still has every gate.
 		if larryHasGates(ctx, r, s.Node) {
 			return nil
@@ -55,6 +55,9 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 }
 
 func awaitsGates(s step) bool { return s.Name == "await" && s.arg(0) == "gates" }
+
+// awaitsTakeover reports whether s waits for the gates while larry is silenced.
+func awaitsTakeover(s step) bool { return awaitsGates(s) && isSilenced(s.before) }
 
 // larryHasGates reports whether node believes that larry owns a gate.
 func larryHasGates(ctx context.Context, r *run, node string) bool {
@@ -73,7 +76,7 @@ func checkFalseAlarm(_ context.Context, r *run) error {
 	case !slices.ContainsFunc(r.networksSince(0), isSilenced):
 		return r.missingStep(step.triesFault, "larry's messages always reach gary or harry, so larry can refute every suspicion", "")
 	case !r.hasSeenTakeover:
-		return r.missingStep(awaitsGates, "it doesn't wait for the other nodes to take over larry's gates", adviseOnTakeover(r))
+		return r.missingStep(awaitsTakeover, "it doesn't wait for the other nodes to take over larry's gates", adviseOnTakeover(r))
 	case len(r.now.links) > 0:
 		return r.missingStep(step.triesHeal, "a link is still cut at the end", `make "gary> heal" the last step`)
 	}
@@ -82,11 +85,11 @@ func checkFalseAlarm(_ context.Context, r *run) error {
 
 // adviseOnTakeover tells the student how to wait for the takeover, starting from the waits that the session already has.
 func adviseOnTakeover(r *run) string {
-	if i := r.lastStep(func(s step) bool { return awaitsGates(s) && isSilenced(s.before) }); i >= 0 {
+	if i := r.lastStep(awaitsTakeover); i >= 0 {
 		return fmt.Sprintf(`the wait on line %d is over too soon, so use "gary> await members 2" followed by "gary> await gates 2 nodes"`,
 			r.steps[i].Line)
 	}
-	if i := r.lastStep(awaitsGates); i >= 0 {
+	if i := r.lastStep(func(s step) bool { return awaitsGates(s) && s.refusal == "" }); i >= 0 {
 		return fmt.Sprintf(`"await gates" must come after both cuts and before "heal", unlike the one on line %d`, r.steps[i].Line)
 	}
 	return `add "gary> await gates 2 nodes" before "heal"`

@@ -80,8 +80,8 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 			return nil, unsolved("it still passes with the bug %s, so either it never triggers the bug or no step checks "+
 				"an answer that the bug changes", e.Bug)
 		case r.Err == nil:
-			return nil, unsolved("it fails with the bug %s only when a command wins a race against a message; "+
-				"use a fault to block that message, or to delay it by a second", e.Bug)
+			return nil, unsolved(`whether it fails with the bug %s depends on a race between a command and a message; `+
+				`use "await" if the message must arrive first, or a fault if it mustn't`, e.Bug)
 		case e.checkFailure != nil:
 			if err := e.checkFailure(played); err != nil {
 				return nil, err

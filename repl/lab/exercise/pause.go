@@ -5,6 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"parking/node/core/wait"
 )
 
 // updatePauses advances r.now.paused past s. It can't see every way in which a pause ends; see forgetEndedPauses.
@@ -28,24 +33,35 @@ func (r *run) forgetEndedPauses(ctx context.Context) {
 	if len(r.now.paused) == 0 || len(awake) == 0 {
 		return
 	}
-	faults := r.query(ctx, awake[0], "faults")
-	if faults.Get("error").Exists() {
-		return
+	if faults := r.query(ctx, awake[0], "faults"); !faults.Get("error").Exists() {
+		maps.DeleteFunc(r.now.paused, func(name string, _ bool) bool { return !listsPause(faults, name) })
 	}
-	maps.DeleteFunc(r.now.paused, func(name string, _ bool) bool {
-		for _, what := range faults.Get("faults.#.what").Array() {
-			if strings.HasPrefix(what.String()+" ", "pause "+name+" ") {
-				return false
-			}
+}
+
+// awaitSelfPause waits until a node that paused itself has stopped. It answers first, so the next steps would race
+// against the pause.
+func (r *run) awaitSelfPause(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // a short pause may be over before it is seen
+	defer cancel()
+	for wait.For(ctx, 20*time.Millisecond) {
+		if listsPause(r.query(ctx, r.now.firstUnpaused(), "faults"), name) {
+			return
 		}
-		return true
+	}
+}
+
+// listsPause reports whether the JSON output of "faults" has a pause of the named node. Only its description tells a
+// pause in a browser tab from an isolation.
+func listsPause(faults gjson.Result, name string) bool {
+	return slices.ContainsFunc(faults.Get("faults.#.what").Array(), func(what gjson.Result) bool {
+		return strings.HasPrefix(what.String()+" ", "pause "+name+" ")
 	})
 }
 
 // requireAwakeNode checks that the named node can answer: if it is paused, another node must be able to resume it.
 func (r *run) requireAwakeNode(name string) error {
 	if r.now.paused[name] && len(r.now.awake()) == 0 {
-		return unsolved(`%s is paused, and no other node is left to resume it; use a network fault such as "isolate %[1]s" instead`, name)
+		return unsolved("%s is paused, and no other node is left to resume it; remove the pause, and rely on a network fault", name)
 	}
 	return nil
 }

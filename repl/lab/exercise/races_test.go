@@ -72,8 +72,8 @@ func (f *fakeNodes) grade(t *testing.T, lesson int, lines ...string) error {
 }
 
 const (
-	listsPlate = `{"vehicles":[{"plate":"ABC 123"}]}`
-	listsPause = `{"faults":[{"what":"pause gary","links":[]}]}`
+	plateListed = `{"vehicles":[{"plate":"ABC 123"}]}`
+	pauseListed = `{"faults":[{"what":"pause gary","links":[]}]}`
 )
 
 // A resumed node may handle the pushes that waited for it before it answers "read".
@@ -82,9 +82,9 @@ func TestStaleReadAtPausedNode(t *testing.T) {
 	f.answer = func(command string) string {
 		switch {
 		case command == "gary> read" && !f.hasSent("larry> pause gary"):
-			return listsPlate
+			return plateListed
 		case command == "larry> faults":
-			return listsPause
+			return pauseListed
 		}
 		return ""
 	}
@@ -103,9 +103,9 @@ func TestEntryWaitsAtPausedNode(t *testing.T) {
 		hasCaughtUp := slices.ContainsFunc(f.sent, func(sent string) bool { return strings.HasPrefix(sent, "gary>") })
 		switch {
 		case command == "gary> read" && hasCaughtUp:
-			return listsPlate
+			return plateListed
 		case command == "larry> faults":
-			return listsPause
+			return pauseListed
 		case command == "gary> verdict":
 			return `{"outcome":"kept"}`
 		}

@@ -14,13 +14,13 @@ import (
 // stalePlate is the vehicle of lesson 1.
 const stalePlate = "ABC 123"
 
-// readBeforePause records gary's list just before another node pauses it. Asking afterwards would resume gary, and race
+// readBeforePause records gary's list just before it is paused. Asking afterwards would resume gary, and race
 // against the pushes that are waiting for it. Raft is left out, because its "read" doesn't answer from gary's own copy.
 func readBeforePause(ctx context.Context, r *run, s session.Step) {
 	if s.Name != "pause" || r.current.arg(0) != "gary" {
 		return
 	}
-	canRead := r.ledger == node.Ledger && s.Node != "gary" && slices.Contains(r.now.awake(), "gary")
+	canRead := r.ledger == node.Ledger && slices.Contains(r.now.awake(), "gary")
 	r.hasPausedWithPlate = false
 	if canRead {
 		atGary, _ := r.plates(ctx, "gary") // checkStaleRead reads again if this fails
@@ -36,7 +36,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	}
 	i := r.lastStep(func(s step) bool { return s.leaving() == plate && s.refusal == "" })
 	if i < 0 {
-		triesExit := func(s step) bool { return s.leaving() != "" }
+		triesExit := func(s step) bool { return s.leaving() == plate }
 		return r.missingStep(triesExit, "the vehicle "+plate+" must enter and then leave, but no step records its exit", "")
 	}
 	exit := r.steps[i]
@@ -99,7 +99,11 @@ func checkDetour(ctx context.Context, r *run) error {
 		return unsolved("larry must be able to record a new vehicle at the end, but it says: %s", refusal)
 	}
 	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
-		return unsolved("a vehicle recorded on larry never reaches gary; the change needs a way around the cut")
+		advice := "the change needs a way around the cut"
+		if r.ledger == node.RaftLedger {
+			advice = "under Raft, followers don't pass changes on, so use --ledger crdt"
+		}
+		return unsolved("a vehicle recorded on larry never reaches gary; %s", advice)
 	}
 	return nil
 }

@@ -33,6 +33,8 @@ type run struct {
 	hasSeenOvercount   bool // lesson 4: a gate's counter exceeded its real traffic
 	hadGatesAtCut      bool // lesson 6: larry had a gate just before the latest cut
 	hasSeenTakeover    bool // lesson 6: the others took over larry's gates while it was silenced
+
+	ownersAtCut map[string]string // lesson 8: each gate's owner when the network was last healthy
 }
 
 // observe starts a run of e, and hooks it into opt.
@@ -122,6 +124,9 @@ func (r *run) updateNetwork(ctx context.Context, s step) {
 		}
 	}
 	r.updatePauses(s)
+	if s.is("pause") && s.arg(0) == s.Node {
+		r.awaitSelfPause(ctx, s.Node)
+	}
 	// "faults" is slow, especially with a paused node, so run it only if the links may have changed.
 	startsDuringFault := s.is("start", "restart") && len(r.now.links) > 0
 	if s.is("partition", "isolate", "link", "heal") || startsDuringFault {
