@@ -331,3 +331,17 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	larry.send("quit\r")
 	larry.expectExit(0)
 }
+
+// A lesson ends with a shell command, so that may be the first thing typed at the prompt below it.
+func TestShellCommandAtPrompt(t *testing.T) {
+	larry := newHost(t).open(24, "--sname", "larry")
+	larry.expectPrompt("larry")
+
+	larry.send("./parking learn 2\r")
+
+	larry.expect(`^error: unknown command \./parking; it belongs in a shell, so type "quit" first or use another$`)
+	larry.expect(`^  terminal$`)
+	larry.expectPrompt("larry")
+	larry.send("quit\r")
+	larry.expectExit(0)
+}

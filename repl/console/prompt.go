@@ -97,6 +97,7 @@ func (e executor) Exec(ctx context.Context, line string) error {
 		}
 		return err
 	case err != nil:
+		c.Shell.Options.Width, _ = WindowSize() // the Shell only measures it for valid commands
 		repl.WriteFailure(err, c.Shell.Options, os.Stdout, os.Stdout)
 		if errors.Is(err, repl.ErrGone) {
 			c.Shell.Return()
