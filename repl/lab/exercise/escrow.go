@@ -14,12 +14,12 @@ var shares = map[string][]string{"gary": {"GARY 1", "GARY 2"}, "larry": {"LARRY 
 // isPartitioned reports whether the link between larry and gary is cut in both directions.
 func isPartitioned(n network) bool { return n.isCut("larry", "gary") && n.isCut("gary", "larry") }
 
+// hasCut reports whether that link is cut in either direction.
+func hasCut(n network) bool { return n.isCut("larry", "gary") || n.isCut("gary", "larry") }
+
 // checkEscrowStep enforces lesson 8's rule that vehicles enter only during the partition and within their node's share.
 func checkEscrowStep(ctx context.Context, r *run, s step) error {
-	if missing := checkWaitsForTakeover(r); missing != nil {
-		if s.refusal != "" {
-			missing.Failure = s.quote()
-		}
+	if missing := checkWaitsForTakeover(r, s); missing != nil && s.refusal == "" { // a refusal changes nothing
 		return missing
 	}
 	plate := s.entering()
@@ -71,12 +71,14 @@ func checkEscrow(ctx context.Context, r *run) error {
 			}
 			lastEntry = max(lastEntry, i)
 		}
-		lastRefusal := r.lastStep(func(s step) bool { return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) })
+		lastRefusal := r.lastStep(func(s step) bool {
+			return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) && checkWaitsForTakeover(r, s) == nil
+		})
 		if lastRefusal < lastEntry {
 			return explainThirdVehicle(r, name)
 		}
 	}
-	if r.now.isCut("larry", "gary") || r.now.isCut("gary", "larry") {
+	if hasCut(r.now) {
 		return r.missingStep(step.triesHeal, "the network is still cut at the end", `repair it with "larry> heal"`)
 	}
 	r.query(ctx, "larry", "await converged")
@@ -96,6 +98,10 @@ func explainThirdVehicle(r *run, name string) error {
 		return unsolved(`%s; add: ! %s> gate 1 enter "THIRD"`, problem, name)
 	}
 	s := r.steps[i]
+	if missing := checkWaitsForTakeover(r, s); missing != nil {
+		missing.Failure = s.quote()
+		return missing
+	}
 	var advice string
 	switch s.refusal {
 	case lot.Full:

@@ -26,7 +26,7 @@ type Exercise struct {
 	ledger       string                                    // the ledger that an answer must use
 	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
 	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug
-	explainStep  func(*run) *Unsolved                      // may find the reason why a step failed in a run without the bug
+	explainStep  func(*run, step) *Unsolved                // may find the reason why a step failed in a run without the bug
 	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
 	checkFailure func(*run) error                          // called when the session has failed with the bug
 	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
@@ -106,7 +106,7 @@ func (r *run) explain(ctx context.Context, failure error) error {
 	}
 	u := unsolved("%s: %s", problem, r.current.typed)
 	if r.exercise.explainStep != nil {
-		u = cmp.Or(r.exercise.explainStep(r), u)
+		u = cmp.Or(r.exercise.explainStep(r, r.current), u)
 	}
 	u.Failure = failure
 	u.mayBeUnlucky = r.current.before.paused[r.current.Node] // the node may have caught up before it ran the command

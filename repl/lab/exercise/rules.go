@@ -100,7 +100,7 @@ func checkDetour(ctx context.Context, r *run) error {
 	}
 	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
 		advice := "the change needs a way around the cut"
-		if r.ledger == node.RaftLedger {
+		if r.ledger == node.RaftLedger && r.now.pushReaches("larry", "gary") {
 			advice = "under Raft, followers don't pass changes on, so use --ledger crdt"
 		}
 		return unsolved("a vehicle recorded on larry never reaches gary; %s", advice)

@@ -34,7 +34,7 @@ type run struct {
 	hadGatesAtCut      bool // lesson 6: larry had a gate just before the latest cut
 	hasSeenTakeover    bool // lesson 6: the others took over larry's gates while it was silenced
 
-	ownersAtCut map[string]string // lesson 8: each gate's owner when the network was last healthy
+	ownersAtCut map[string]string // lesson 8: each gate's owner just before the cut
 }
 
 // observe starts a run of e, and hooks it into opt.

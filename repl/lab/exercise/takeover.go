@@ -9,10 +9,10 @@ import (
 	"parking/repl/lab/session"
 )
 
-// findOwnersBeforeCut records the gates' owners just before a healthy network is cut. Afterwards, a takeover may already
-// have happened.
+// findOwnersBeforeCut records the gates' owners just before larry and gary are cut apart. Afterwards, a takeover may
+// already have happened.
 func findOwnersBeforeCut(ctx context.Context, r *run, s session.Step) {
-	if !r.current.triesFault() || len(r.now.links) > 0 {
+	if !r.current.triesFault() || hasCut(r.now) {
 		return
 	}
 	r.ownersAtCut = make(map[string]string)
@@ -22,9 +22,8 @@ func findOwnersBeforeCut(ctx context.Context, r *run, s session.Step) {
 }
 
 // checkWaitsForTakeover enforces lesson 8's rule that a node waits before it uses a gate from the other side of the
-// partition. Each side takes over on its own schedule, so without the wait, the current step would only work by luck.
-func checkWaitsForTakeover(r *run) *Unsolved {
-	s := r.current
+// partition. Each side takes over on its own schedule, so without the wait, s would only work by luck.
+func checkWaitsForTakeover(r *run, s step) *Unsolved {
 	owner := r.ownersAtCut[s.arg(0)]
 	if !s.usesGate() || !isPartitioned(s.before) || owner == "" || owner == s.Node {
 		return nil
@@ -32,19 +31,19 @@ func checkWaitsForTakeover(r *run) *Unsolved {
 	ownsAll := !slices.Contains(slices.Collect(maps.Values(r.ownersAtCut)), s.Node)
 	givesTime := func(t step) bool {
 		switch {
-		case t.is("gate") && t.arg(1) == "move":
-			return t.Node == s.Node
-		case t.Name != "await":
-			return false
-		case t.refusal != "": // it waited until its timeout
+		case t.is("restart"), t.Name == "await" && t.refusal != "": // a failed wait lasts until its timeout
 			return true
-		case awaitsGates(t) && ownsAll: // "await gates 1 node" already holds
+		case t.Node != s.Node:
 			return false
+		case t.is("gate"):
+			return t.arg(1) == "move"
+		case awaitsGates(t):
+			return !ownsAll // otherwise "await gates 1 node" already holds
 		}
-		return t.Node == s.Node
+		return t.is("await") && (t.arg(0) == "converged" || t.arg(0) == "members" && t.arg(1) == "1")
 	}
-	cut := r.lastStep(func(t step) bool { return len(t.before.links) == 0 })
-	if slices.ContainsFunc(r.steps[cut:], givesTime) {
+	cut := r.lastStep(func(t step) bool { return t.Line < s.Line && !hasCut(t.before) })
+	if r.lastStep(func(t step) bool { return t.Line < s.Line && givesTime(t) }) > cut {
 		return nil
 	}
 	return unsolved("line %d uses one of %s's gates without waiting for the takeover; %s", s.Line, owner, adviseWaiting(s.Node))
