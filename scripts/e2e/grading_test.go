@@ -5,6 +5,7 @@ package e2e
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/repl/lab/exercise"
 	"parking/repl/lab/session"
 )
 
@@ -81,6 +83,29 @@ func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("grading in a broken clone (error: %v): output doesn't contain %q:\n%s", err, want, out)
 		}
+	}
+}
+
+// An election can hide lesson 10's bug. Here the "buggy" program is the real one for the first run, and then fails to start.
+func TestBugThatHidesOnce(t *testing.T) {
+	playInParallel(t)
+	const program = `#!/bin/sh
+mkdir "$0.$3" || exit 1 # $3 is the node's name
+exec %q "$@"
+`
+	buggyExe := filepath.Join(t.TempDir(), "buggy")
+	if err := os.WriteFile(buggyExe, fmt.Appendf(nil, program, parking), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	script, err := parse("repl/lab/exercise/testdata/10-right-read-at-once.park")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	err = exercise.Of(10).Judge(t.Context(), judgeConfig(t), script, buggyExe)
+
+	if err != nil {
+		t.Errorf("grading an answer that passes once with the bug: got %q, want a pass", err)
 	}
 }
 

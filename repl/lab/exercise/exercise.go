@@ -24,6 +24,7 @@ type Exercise struct {
 	Bug string // the planted bug that an answer must expose
 
 	ledger       string                                    // the ledger that an answer must use
+	bugCanHide   bool                                      // an election on a busy machine can hide the bug from a correct answer
 	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
 	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug
 	explainStep  func(*run, step) *Unsolved                // may find the reason why a step failed in a run without the bug
@@ -53,12 +54,18 @@ func Of(lesson int) Exercise {
 			checkFailure: checkOvercount,
 			necessary:    needSharedGate,
 		},
-		5:  {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault, necessary: needExitAfterTwoEntries},
-		6:  {beforeStep: findGatesBeforeCut, checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
-		7:  {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needGateAfterFault},
-		8:  {beforeStep: findOwnersBeforeCut, checkStep: checkEscrowStep, explainStep: checkWaitsForTakeover, checkEnd: checkEscrow},
-		9:  {checkEnd: checkLostEntry},
-		10: {Bug: "lost-proposal-answered", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needChangeDuringFault},
+		5: {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault, necessary: needExitAfterTwoEntries},
+		6: {beforeStep: findGatesBeforeCut, checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
+		7: {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needGateAfterFault},
+		8: {beforeStep: findOwnersBeforeCut, checkStep: checkEscrowStep, explainStep: checkWaitsForTakeover, checkEnd: checkEscrow},
+		9: {checkEnd: checkLostEntry},
+		10: {
+			Bug:        "lost-proposal-answered",
+			ledger:     node.RaftLedger,
+			bugCanHide: true, // a node that has lost its leader sends nothing, and so confirms nothing
+			checkEnd:   checkHasFault,
+			necessary:  needChangeDuringFault,
+		},
 	}[lesson]
 	if !ok {
 		e.errNoRules = fmt.Errorf("lesson %d has no grading rules; add them to repl/lab/exercise", lesson)

@@ -62,15 +62,12 @@ func (e Exercise) playWithoutBug(ctx context.Context, cfg session.Config, script
 // exposeBug plays script on the buggy build and returns the resulting failure. The script must fail both at full speed
 // and slowly, which rules out answers that rely on a race. unmet, if non-nil, says why it can't trigger the bug.
 func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *session.Script, unmet error) (failure, err error) {
+	tries := 1
+	if e.bugCanHide && unmet == nil {
+		tries = maxTries
+	}
 	for _, pace := range []time.Duration{0, slowPace} {
-		cfg.Show = func(ctx context.Context, c session.Scene) error {
-			if c.Command != "" {
-				wait.For(ctx, pace)
-			}
-			return nil
-		}
-		// Leave out the checks, so that any failure comes from the script itself.
-		played, r, err := Exercise{beforeStep: e.beforeStep}.play(ctx, cfg, script)
+		played, r, err := e.playUntilFailure(ctx, cfg, script, pace, tries)
 		switch {
 		case err != nil:
 			return nil, err
@@ -90,6 +87,26 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 		failure = r.Err
 	}
 	return failure, nil
+}
+
+// playUntilFailure plays script with a delay before each step, until it fails or has passed the given number of times. It
+// leaves out the checks, so that any failure comes from the script itself.
+func (e Exercise) playUntilFailure(
+	ctx context.Context, cfg session.Config, script *session.Script, pace time.Duration, tries int,
+) (played *run, report session.Report, err error) {
+	cfg.Show = func(ctx context.Context, c session.Scene) error {
+		if c.Command != "" {
+			wait.For(ctx, pace)
+		}
+		return nil
+	}
+	for range tries {
+		played, report, err = Exercise{beforeStep: e.beforeStep}.play(ctx, cfg, script)
+		if err != nil || report.Err != nil {
+			break
+		}
+	}
+	return played, report, err
 }
 
 // play plays script on a fresh cluster, and again if the machine stalled meanwhile, whatever the outcome. The error covers
