@@ -86,26 +86,42 @@ func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	}
 }
 
-// An election can hide lesson 10's bug. Here the "buggy" program is the real one for the first run, and then fails to start.
+// An election can hide lesson 10's bug, but an answer that merely misses the bug gets no second chance. Here the "buggy"
+// program is the real one for the first run, and then fails to start.
 func TestBugThatHidesOnce(t *testing.T) {
-	playInParallel(t)
+	t.Parallel()
 	const program = `#!/bin/sh
 mkdir "$0.$3" || exit 1 # $3 is the node's name
 exec %q "$@"
 `
-	buggyExe := filepath.Join(t.TempDir(), "buggy")
-	if err := os.WriteFile(buggyExe, fmt.Appendf(nil, program, parking), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	script, err := parse("repl/lab/exercise/testdata/10-right-read-at-once.park")
-	if err != nil {
-		t.Fatal(err)
-	}
+	for name, tt := range map[string]struct {
+		answer   string
+		wantPass bool
+	}{
+		"change is unconfirmed": {"10-right-isolate.park", true},
+		"change is confirmed":   {"10-right-read-at-once.park", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			playInParallel(t)
+			buggyExe := filepath.Join(t.TempDir(), "buggy")
+			if err := os.WriteFile(buggyExe, fmt.Appendf(nil, program, parking), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			script, err := parse("repl/lab/exercise/testdata/" + tt.answer)
+			if err != nil {
+				t.Fatal(err)
+			}
 
-	err = exercise.Of(10).Judge(t.Context(), judgeConfig(t), script, buggyExe)
+			err = exercise.Of(10).Judge(t.Context(), judgeConfig(t), script, buggyExe)
 
-	if err != nil {
-		t.Errorf("grading an answer that passes once with the bug: got %q, want a pass", err)
+			const want = "it still passes with the bug"
+			switch {
+			case tt.wantPass && err != nil:
+				t.Errorf("grading %s after it passed once with the bug: got %q, want a pass", tt.answer, err)
+			case !tt.wantPass && (err == nil || !strings.Contains(err.Error(), want)):
+				t.Errorf("grading %s after it passed once with the bug: got %v, want %q", tt.answer, err, want)
+			}
+		})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"parking/lot"
 	"parking/node/core/wait"
 	"parking/repl/lab/session"
 )
@@ -73,4 +74,10 @@ func checkOvercount(r *run) error {
 			`send a vehicle through the gate before the partition, and check "gates" as soon as the nodes have converged again`)
 	}
 	return nil
+}
+
+// foundNoLeader reports whether s is a change that went unconfirmed. With lesson 10's bug, that only happens at a node that
+// has no leader to send it to. On a busy machine, a node can lose its leader before the first command after a fault.
+func foundNoLeader(s step) bool {
+	return slices.Contains(changeCommands, s.Name) && (s.refusal == lot.Unknown || s.refusal == lot.Unreachable)
 }

@@ -24,12 +24,12 @@ type Exercise struct {
 	Bug string // the planted bug that an answer must expose
 
 	ledger       string                                    // the ledger that an answer must use
-	bugCanHide   bool                                      // an election on a busy machine can hide the bug from a correct answer
 	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
 	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug
 	explainStep  func(*run, step) *Unsolved                // may find the reason why a step failed in a run without the bug
 	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
 	checkFailure func(*run) error                          // called when the session has failed with the bug
+	mayHideBug   func(step) bool                           // matches a step that, if the session passes with the bug, calls for a replay
 	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
 	errNoRules   error                                     // set instead of all other fields if the lesson has no rules
 }
@@ -62,8 +62,8 @@ func Of(lesson int) Exercise {
 		10: {
 			Bug:        "lost-proposal-answered",
 			ledger:     node.RaftLedger,
-			bugCanHide: true, // a node that has lost its leader sends nothing, and so confirms nothing
 			checkEnd:   checkHasFault,
+			mayHideBug: foundNoLeader,
 			necessary:  needChangeDuringFault,
 		},
 	}[lesson]

@@ -62,12 +62,8 @@ func (e Exercise) playWithoutBug(ctx context.Context, cfg session.Config, script
 // exposeBug plays script on the buggy build and returns the resulting failure. The script must fail both at full speed
 // and slowly, which rules out answers that rely on a race. unmet, if non-nil, says why it can't trigger the bug.
 func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *session.Script, unmet error) (failure, err error) {
-	tries := 1
-	if e.bugCanHide && unmet == nil {
-		tries = maxTries
-	}
 	for _, pace := range []time.Duration{0, slowPace} {
-		played, r, err := e.playUntilFailure(ctx, cfg, script, pace, tries)
+		played, r, err := e.playWithBug(ctx, cfg, script, pace)
 		switch {
 		case err != nil:
 			return nil, err
@@ -89,10 +85,10 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 	return failure, nil
 }
 
-// playUntilFailure plays script with a delay before each step, until it fails or has passed the given number of times. It
-// leaves out the checks, so that any failure comes from the script itself.
-func (e Exercise) playUntilFailure(
-	ctx context.Context, cfg session.Config, script *session.Script, pace time.Duration, tries int,
+// playWithBug plays script with a delay before each step, and again if bad luck may have hidden the bug. It leaves out the
+// checks, so that any failure comes from the script itself.
+func (e Exercise) playWithBug(
+	ctx context.Context, cfg session.Config, script *session.Script, pace time.Duration,
 ) (played *run, report session.Report, err error) {
 	cfg.Show = func(ctx context.Context, c session.Scene) error {
 		if c.Command != "" {
@@ -100,9 +96,12 @@ func (e Exercise) playUntilFailure(
 		}
 		return nil
 	}
-	for range tries {
+	for range maxTries {
 		played, report, err = Exercise{beforeStep: e.beforeStep}.play(ctx, cfg, script)
 		if err != nil || report.Err != nil {
+			break
+		}
+		if e.mayHideBug == nil || played.lastStep(e.mayHideBug) < 0 {
 			break
 		}
 	}
