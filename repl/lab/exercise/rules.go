@@ -100,7 +100,8 @@ func checkDetour(ctx context.Context, r *run) error {
 	}
 	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
 		advice := "the change needs a way around the cut"
-		if r.ledger == node.RaftLedger && r.now.pushReaches("larry", "gary") {
+		isDetour := func(via string) bool { return !r.now.isCut("larry", via) && !r.now.isCut(via, "gary") }
+		if r.ledger == node.RaftLedger && slices.ContainsFunc(r.now.awake(), isDetour) {
 			advice = "under Raft, followers don't pass changes on, so use --ledger crdt"
 		}
 		return unsolved("a vehicle recorded on larry never reaches gary; %s", advice)
