@@ -75,7 +75,7 @@ func checkEscrow(ctx context.Context, r *run) error {
 			return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) && checkWaitsForTakeover(r, s) == nil
 		})
 		if lastRefusal < lastEntry {
-			return explainThirdVehicle(r, name)
+			return explainThirdVehicle(r, name, r.steps[lastEntry].Line)
 		}
 	}
 	if hasCut(r.now) {
@@ -91,9 +91,13 @@ func checkEscrow(ctx context.Context, r *run) error {
 }
 
 // explainThirdVehicle explains why the named node never refused a vehicle for lack of space during the partition.
-func explainThirdVehicle(r *run, name string) error {
+// Its second vehicle entered on secondLine.
+func explainThirdVehicle(r *run, name string, secondLine int) error {
 	problem := "during the partition, " + name + " must refuse a third vehicle because its share is used up"
-	i := r.lastStep(func(s step) bool { return s.Node == name && s.entering() != "" && s.refusal != "" })
+	i := r.lastStep(func(s step) bool {
+		mayBeThird := s.Line > secondLine || s.refusal == lot.Full // any other refusal is just an early attempt
+		return s.Node == name && s.entering() != "" && s.refusal != "" && mayBeThird
+	})
 	if i < 0 {
 		return unsolved(`%s; add: ! %s> gate 1 enter "THIRD"`, problem, name)
 	}

@@ -33,8 +33,6 @@ type run struct {
 	hasSeenOvercount   bool // lesson 4: a gate's counter exceeded its real traffic
 	hadGatesAtCut      bool // lesson 6: larry had a gate just before the latest cut
 	hasSeenTakeover    bool // lesson 6: the others took over larry's gates while it was silenced
-
-	ownersAtCut map[string]string // lesson 8: each gate's owner just before the cut
 }
 
 // observe starts a run of e, and hooks it into opt.

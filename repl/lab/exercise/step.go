@@ -16,6 +16,8 @@ type step struct {
 	before  network  // state when the step began
 
 	typed, answer string // as shown to the student
+
+	owners map[string]string // lesson 8: each gate's owner when the step began, if the step may cut the network
 }
 
 // quote returns s and its answer, for [Unsolved.Failure].

@@ -10,25 +10,31 @@ import (
 )
 
 // findOwnersBeforeCut records the gates' owners just before larry and gary are cut apart. Afterwards, a takeover may
-// already have happened.
+// already have happened. It records none during a pause, when both nodes may believe that they own a gate.
 func findOwnersBeforeCut(ctx context.Context, r *run, s session.Step) {
-	if !r.current.triesFault() || hasCut(r.now) {
+	if !r.current.triesFault() || hasCut(r.now) || len(r.now.paused) > 0 {
 		return
 	}
-	r.ownersAtCut = make(map[string]string)
+	r.current.owners = make(map[string]string)
 	for _, gate := range r.query(ctx, s.Node, "gates").Get("gates").Array() {
-		r.ownersAtCut[gate.Get("gate").String()] = gate.Get("owners.0").String()
+		r.current.owners[gate.Get("gate").String()] = gate.Get("owners.0").String()
 	}
 }
 
 // checkWaitsForTakeover enforces lesson 8's rule that a node waits before it uses a gate from the other side of the
 // partition. Each side takes over on its own schedule, so without the wait, s would only work by luck.
 func checkWaitsForTakeover(r *run, s step) *Unsolved {
-	owner := r.ownersAtCut[s.arg(0)]
-	if !s.usesGate() || !isPartitioned(s.before) || owner == "" || owner == s.Node {
+	if !s.usesGate() || !isPartitioned(s.before) {
 		return nil
 	}
-	ownsAll := !slices.Contains(slices.Collect(maps.Values(r.ownersAtCut)), s.Node)
+	// The first step starts without a cut, so there is always a match.
+	cut := r.lastStep(func(t step) bool { return t.Line < s.Line && !hasCut(t.before) })
+	owners := r.steps[cut].owners
+	owner := owners[s.arg(0)]
+	if owner == "" || owner == s.Node {
+		return nil
+	}
+	ownsAll := !slices.Contains(slices.Collect(maps.Values(owners)), s.Node)
 	givesTime := func(t step) bool {
 		switch {
 		case t.is("restart"), t.Name == "await" && t.refusal != "": // a failed wait lasts until its timeout
@@ -42,7 +48,6 @@ func checkWaitsForTakeover(r *run, s step) *Unsolved {
 		}
 		return t.is("await") && (t.arg(0) == "converged" || t.arg(0) == "members" && t.arg(1) == "1")
 	}
-	cut := r.lastStep(func(t step) bool { return t.Line < s.Line && !hasCut(t.before) })
 	if r.lastStep(func(t step) bool { return t.Line < s.Line && givesTime(t) }) > cut {
 		return nil
 	}
