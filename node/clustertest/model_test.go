@@ -180,7 +180,7 @@ func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 		m.lostExits = true
 	}
 	for _, x := range m.requests {
-		if slices.ContainsFunc(x.dots, isLost) {
+		if slices.ContainsFunc(x.dots, isLost) || m.shortLogs && slices.ContainsFunc(x.trimmedDots(), isLost) {
 			x.lost = true
 		}
 	}

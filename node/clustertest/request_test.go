@@ -22,9 +22,10 @@ type request struct {
 	begin, end time.Time
 
 	before, after []crdt.Trace
-	gateCounts    [2]int // the number of gates before and after the request
-	wasFull       bool   // the lot was full on some node during the request
-	answered      bool   // false if the node crashed or the request timed out
+	versions      [2]crdt.Version // the node's version before and after the request
+	gateCounts    [2]int          // the number of gates before and after the request
+	wasFull       bool            // the lot was full on some node during the request
+	answered      bool            // false if the node crashed or the request timed out
 	err           error
 	dots          []crdt.Dot // changes that may be this request's, if it was accepted
 	lost          bool       // the change died with its last replica
@@ -35,6 +36,23 @@ func (x *request) accepted() bool { return x.answered && x.err == nil }
 // refused reports whether x definitely had no effect.
 func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
+}
+
+// trimmedDots returns the changes that may be x's if it is an accepted exit that its node's log no longer shows: all those
+// that the node gained during the request.
+func (x *request) trimmedDots() (dots []crdt.Dot) {
+	if !x.accepted() || !x.out || len(x.dots) > 0 {
+		return nil
+	}
+	for replica, seqs := range x.versions[1].Seen() {
+		for seq := x.versions[0].Max(replica) + 1; seq <= seqs.Last(); seq++ {
+			d := crdt.Dot{Replica: replica, Seq: seq}
+			if x.versions[1].Contains(d) && !x.versions[0].Contains(d) {
+				dots = append(dots, d)
+			}
+		}
+	}
+	return dots
 }
 
 // code returns the response's error code, or "" on success.

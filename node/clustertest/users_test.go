@@ -116,6 +116,7 @@ func (s *sim) send(x *request) {
 	}
 	x.begin = time.Now()
 	x.before = n.Traces(x.plate)
+	x.versions[0] = n.Version()
 	x.gateCounts[0] = n.Gates()
 	x.wasFull = slices.ContainsFunc(s.living(), func(n *testNode) bool { return n.Spaces().Free() == 0 })
 	s.lot.addRequest(x)
@@ -133,6 +134,7 @@ func (s *sim) send(x *request) {
 	defer s.lot.mu.Unlock()
 	x.end = time.Now()
 	x.after = n.Traces(x.plate)
+	x.versions[1] = n.Version()
 	x.gateCounts[1] = n.Gates()
 	x.err = err
 	x.wasFull = x.wasFull || s.lastFull.Load() >= x.begin.UnixNano()
