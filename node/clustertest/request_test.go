@@ -38,13 +38,16 @@ func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
 }
 
-// trimmedDots returns the changes that may be x's if it is an accepted exit that its node's log no longer shows: all those
-// that the node gained during the request.
+// trimmedDots returns the changes that may be x's if it is an accepted exit that its node's log no longer shows: those
+// that the node made during the request, or also received if x went through a gate.
 func (x *request) trimmedDots() (dots []crdt.Dot) {
 	if !x.accepted() || !x.out || len(x.dots) > 0 {
 		return nil
 	}
 	for replica, seqs := range x.versions[1].Seen() {
+		if !x.byGate && replica.Node() != x.node.Name() {
+			continue
+		}
 		for seq := x.versions[0].Max(replica) + 1; seq <= seqs.Last(); seq++ {
 			d := crdt.Dot{Replica: replica, Seq: seq}
 			if x.versions[1].Contains(d) && !x.versions[0].Contains(d) {
