@@ -95,7 +95,8 @@ func checkEscrow(ctx context.Context, r *run) error {
 func explainThirdVehicle(r *run, name string, secondLine int) error {
 	problem := "during the partition, " + name + " must refuse a third vehicle because its share is used up"
 	i := r.lastStep(func(s step) bool {
-		mayBeThird := s.Line > secondLine || s.refusal == lot.Full // any other refusal is just an early attempt
+		isInPlace := s.Line > secondLine && isPartitioned(s.before)
+		mayBeThird := isInPlace || s.refusal == lot.Full
 		return s.Node == name && s.entering() != "" && s.refusal != "" && mayBeThird
 	})
 	if i < 0 {

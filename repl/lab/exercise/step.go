@@ -17,7 +17,7 @@ type step struct {
 
 	typed, answer string // as shown to the student
 
-	owners map[string]string // lesson 8: each gate's owner when the step began, if the step may cut the network
+	owners map[string]map[string]string // lesson 8: each awake node's view of the gates' owners, if the step may cut the network
 }
 
 // quote returns s and its answer, for [Unsolved.Failure].

@@ -10,15 +10,30 @@ import (
 )
 
 // findOwnersBeforeCut records the gates' owners just before larry and gary are cut apart. Afterwards, a takeover may
-// already have happened. It records none during a pause, when both nodes may believe that they own a gate.
-func findOwnersBeforeCut(ctx context.Context, r *run, s session.Step) {
-	if !r.current.triesFault() || hasCut(r.now) || len(r.now.paused) > 0 {
+// already have happened. It asks each node, because they can disagree after an earlier fault.
+func findOwnersBeforeCut(ctx context.Context, r *run, _ session.Step) {
+	if !r.current.triesFault() || hasCut(r.now) {
 		return
 	}
-	r.current.owners = make(map[string]string)
-	for _, gate := range r.query(ctx, s.Node, "gates").Get("gates").Array() {
-		r.current.owners[gate.Get("gate").String()] = gate.Get("owners.0").String()
+	r.forgetEndedPauses(ctx)
+	r.current.owners = make(map[string]map[string]string)
+	for _, node := range r.now.awake() {
+		owners := make(map[string]string)
+		for _, gate := range r.query(ctx, node, "gates").Get("gates").Array() {
+			owners[gate.Get("gate").String()] = gate.Get("owners.0").String()
+		}
+		r.current.owners[node] = owners
 	}
+}
+
+// ownersKnownTo returns the gates' owners as node saw them before step i, or before its pause if it was paused then.
+func ownersKnownTo(r *run, node string, i int) map[string]string {
+	for _, s := range slices.Backward(r.steps[:i+1]) {
+		if owners, ok := s.owners[node]; ok {
+			return owners
+		}
+	}
+	return nil
 }
 
 // checkWaitsForTakeover enforces lesson 8's rule that a node waits before it uses a gate from the other side of the
@@ -29,7 +44,7 @@ func checkWaitsForTakeover(r *run, s step) *Unsolved {
 	}
 	// The first step starts without a cut, so there is always a match.
 	cut := r.lastStep(func(t step) bool { return t.Line < s.Line && !hasCut(t.before) })
-	owners := r.steps[cut].owners
+	owners := ownersKnownTo(r, s.Node, cut)
 	owner := owners[s.arg(0)]
 	if owner == "" || owner == s.Node {
 		return nil
