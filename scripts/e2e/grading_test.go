@@ -98,8 +98,9 @@ exec %q "$@"
 		answer   string
 		wantPass bool
 	}{
-		"change is unconfirmed": {"10-right-isolate.park", true},
-		"change is confirmed":   {"10-right-read-at-once.park", false},
+		"change is unconfirmed":         {"10-right-isolate.park", true},
+		"change is confirmed":           {"10-right-read-at-once.park", false},
+		"earlier change is unconfirmed": {"10-right-earlier-change-is-unconfirmed.park", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			playInParallel(t)

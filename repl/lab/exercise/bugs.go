@@ -76,8 +76,9 @@ func checkOvercount(r *run) error {
 	return nil
 }
 
-// foundNoLeader reports whether s is a change that went unconfirmed. With lesson 10's bug, that only happens at a node that
-// has no leader to send it to. On a busy machine, a node can lose its leader before the first command after a fault.
-func foundNoLeader(s step) bool {
-	return slices.Contains(changeCommands, s.Name) && (s.refusal == lot.Unknown || s.refusal == lot.Unreachable)
+// lastChangeIsUnconfirmed reports whether the session's last change went unconfirmed. With lesson 10's bug, that only happens at a
+// node that has no leader to send it to. On a busy machine, a node can lose its leader before the first command after a fault.
+func lastChangeIsUnconfirmed(r *run) bool {
+	i := r.lastStep(func(s step) bool { return slices.Contains(changeCommands, s.Name) })
+	return i >= 0 && (r.steps[i].refusal == lot.Unknown || r.steps[i].refusal == lot.Unreachable)
 }

@@ -29,7 +29,7 @@ type Exercise struct {
 	explainStep  func(*run, step) *Unsolved                // may find the reason why a step failed in a run without the bug
 	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
 	checkFailure func(*run) error                          // called when the session has failed with the bug
-	mayHideBug   func(step) bool                           // matches a step that, if the session passes with the bug, calls for a replay
+	mayHideBug   func(*run) bool                           // reports whether a run that passed with the bug should be replayed
 	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
 	errNoRules   error                                     // set instead of all other fields if the lesson has no rules
 }
@@ -63,7 +63,7 @@ func Of(lesson int) Exercise {
 			Bug:        "lost-proposal-answered",
 			ledger:     node.RaftLedger,
 			checkEnd:   checkHasFault,
-			mayHideBug: foundNoLeader,
+			mayHideBug: lastChangeIsUnconfirmed,
 			necessary:  needChangeDuringFault,
 		},
 	}[lesson]

@@ -101,7 +101,7 @@ func (e Exercise) playWithBug(
 		if err != nil || report.Err != nil {
 			break
 		}
-		if e.mayHideBug == nil || played.lastStep(e.mayHideBug) < 0 {
+		if e.mayHideBug == nil || !e.mayHideBug(played) {
 			break
 		}
 	}
