@@ -22,6 +22,9 @@ type Slide struct {
 	Subject string `json:"subject,omitempty"`
 	// Hidden lists page elements that are irrelevant to the lesson. See session.Script.Hidden.
 	Hidden string `json:"hidden,omitempty"`
+	// Moment names the past event that the slide explains, so that the page shows it instead of the present.
+	// See repl/lab/page/static/moments.js.
+	Moment string `json:"moment,omitempty"`
 
 	Heading string `json:"heading,omitempty"` // title of the current section
 	Text    string `json:"text"`              // the explanation, in HTML

@@ -23,6 +23,9 @@ import (
 type Exercise struct {
 	Bug string // the planted bug that an answer must expose
 
+	// BeforeHeal is for the caller to set. It is called at the end of the session if the check goes on to heal its faults.
+	BeforeHeal func()
+
 	ledger       string                                    // the ledger that an answer must use
 	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
 	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug

@@ -31,6 +31,9 @@ func readBeforePause(ctx context.Context, r *run, s session.Step) {
 // checkStaleRead grades lesson 1: gary must still list a vehicle that has left, because a fault blocks the exit.
 func checkStaleRead(ctx context.Context, r *run) error {
 	const plate = stalePlate
+	if r.exercise.BeforeHeal != nil {
+		r.exercise.BeforeHeal()
+	}
 	if err := r.requireRunning("larry", "gary"); err != nil {
 		return err
 	}

@@ -75,6 +75,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 	// Text inside a collapsed <details> element appears only on the written page.
 	isFolded := false
 	section := "" // current heading
+	moment := ""  // for the next paragraph
 	lineStart := func(n ast.Node) int { return bytes.LastIndexByte(page[:n.Pos()], '\n') + 1 }
 	root, blocks, err := readPage(file, page)
 	if err != nil {
@@ -105,6 +106,8 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			err = l.parseSubject(markdown)
 		case strings.HasPrefix(markdown, hidePrefix):
 			err = l.parseHidden(markdown)
+		case strings.HasPrefix(markdown, momentPrefix):
+			moment, err = parseMoment(markdown)
 		case strings.HasPrefix(markdown, "<"):
 			isFolded = strings.HasPrefix(markdown, "<details")
 		case section == "In production", section == "Papers":
@@ -119,9 +122,11 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			p.addLine(line{number: number, Scene: Scene{Prediction: question}})
 		case strings.HasPrefix(markdown, resultPrefix):
 			err = question.parseResult(stripBlockquote(markdown, resultPrefix))
-			p.addLine(line{number: number, Scene: Scene{Result: question}})
+			p.addLine(line{number: number, Scene: Scene{Result: question, Moment: moment}})
+			moment = ""
 		default:
-			p.addLine(line{number: number, Scene: Scene{Explanation: markdown}})
+			p.addLine(line{number: number, Scene: Scene{Explanation: markdown, Moment: moment}})
+			moment = ""
 		}
 		if err != nil {
 			return l, &repl.LineError{Source: file, Line: number, Err: err}

@@ -104,6 +104,7 @@ func TestMistakesInLessons(t *testing.T) {
 		question + "> **Result.** Both.\n":                        "01.md:6: the prediction has 2 answers but its result has 0 reasons",
 		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: no answer is marked as right",
 		"<!-- subject: cars -->\n":                                `01.md:1: unknown subject "cars"; choose from anti-entropy, `,
+		"<!-- moment: noon -->\n":                                 `01.md:1: unknown moment "noon"; choose from election, repair`,
 		"<!-- hide: gates cars -->\n":                             `01.md:1: the live page can't hide "cars"`,
 	} {
 		if _, err := parseLesson("01.md", []byte(page)); err == nil || !strings.HasPrefix(err.Error(), want) {

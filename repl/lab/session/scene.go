@@ -7,13 +7,15 @@ import (
 )
 
 // A Scene is one unit of a session's output. It is a union: only one group of fields is set, except that Then can
-// accompany a Prediction. The zero Scene is a blank line. Command, Answer and Event may contain colour escapes.
+// accompany a Prediction, and Moment a lesson's text. The zero Scene is a blank line. Command, Answer and Event may
+// contain colour escapes.
 type Scene struct {
 	Title       string    // a heading
 	Prose       string    // a line of commentary
 	Explanation string    // one Markdown block of a lesson
 	Prediction  *Question // a question to ask before the next step
 	Result      *Question // a question whose answer is now revealed
+	Moment      string    // the past event that the text explains; see watch.Slide.Moment
 
 	EndsSlide   bool   // wait for the audience to finish reading; see [Script.InSlides]
 	NextHeading string // the next slide's heading, if any

@@ -8,9 +8,11 @@ import (
 )
 
 // Directives in Markdown. "subject" sets both Script.Subject and Script.Hidden; "hide" sets only the latter.
+// "moment" sets Scene.Moment for the next paragraph.
 const (
 	subjectPrefix = "<!-- subject:"
 	hidePrefix    = "<!-- hide:"
+	momentPrefix  = "<!-- moment:"
 )
 
 // subjects maps each subject to what the live page hides for it. For what it adds, see repl/lab/page/static/subjects.
@@ -26,6 +28,9 @@ var subjects = map[string]string{
 
 // hideable lists the valid words in Script.Hidden. Hiding takeovers keeps the gates but drops their headlines.
 var hideable = []string{"digests", "gates", "takeovers", "members"}
+
+// moments lists the past events that a lesson's slide can show.
+var moments = []string{"election", "repair"}
 
 // wordsOf returns a directive's arguments in lower case.
 func wordsOf(comment, mark string) []string {
@@ -44,6 +49,15 @@ func (s *Script) parseSubject(comment string) error {
 	s.Subject = subject
 	s.Hidden = hidden
 	return nil
+}
+
+// parseMoment returns the event that a moment directive names.
+func parseMoment(comment string) (string, error) {
+	moment := strings.Join(wordsOf(comment, momentPrefix), " ")
+	if !slices.Contains(moments, moment) {
+		return "", fmt.Errorf("unknown moment %q; choose from %s", moment, strings.Join(moments, ", "))
+	}
+	return moment, nil
 }
 
 // parseHidden applies a hide directive.

@@ -5,6 +5,7 @@
 package slides
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -151,6 +152,7 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 		p.clearText(s)
 	}
 	p.unread += len(c.Title + c.Prose + c.Explanation)
+	s.Moment = cmp.Or(c.Moment, s.Moment)
 	switch {
 	case c.Heading() != "":
 		s.Heading = toPlainText(c.Heading())
@@ -187,6 +189,7 @@ func (p *Presentation) clearText(s *watch.Slide) {
 		s.Result = ""
 	}
 	s.Text = ""
+	s.Moment = ""
 	p.isRead = false
 }
 
@@ -257,7 +260,7 @@ func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
 	case !hasNodes:
 		return "The session is over and all nodes have stopped."
 	case p.script.IsLesson:
-		return "The lesson is over. The nodes are still running, so you can try other commands."
+		return "The lesson is over. You can still try other commands on any running node."
 	}
 	return SessionOver
 }

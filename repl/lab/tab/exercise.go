@@ -37,7 +37,9 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 		return
 	}
 	t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
-	t.showResult(exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger))
+	e := exercise.Of(t.lesson.Number)
+	e.BeforeHeal = func() { t.slides.Update(func(s *watch.Slide) { s.Moment = "check" }) }
+	t.showResult(e.Check(ctx, options, script, t.nodes, t.nodes.ledger))
 }
 
 // showResult puts the exercise's outcome on the slide. A nil failure means that the check passed.
@@ -49,6 +51,9 @@ func (t *Tab) showResult(failure error) {
 		s.Session = "Exercise for lesson " + l.Title
 		s.Headings = ""
 		s.IsRight = failure == nil
+		if !s.IsRight {
+			s.Moment = "" // the feedback may be about what happened during the check
+		}
 		switch {
 		case isUnsolved:
 			s.Text = describeFailure(missing, *t.setup.Answer)
@@ -62,6 +67,10 @@ func (t *Tab) showResult(failure error) {
 			s.Outcome = "Your session has only been partly checked."
 		default:
 			s.Outcome = "Your session solves the exercise."
+			if s.Moment != "" {
+				s.Text = "<p>The picture stops at the end of your session. The check then healed the network; " +
+					"“Live” shows the result.</p>"
+			}
 		}
 	})
 }

@@ -82,6 +82,7 @@ export class Page {
 
   /** Fills the history anew, after the viewer has chosen a subject. The page stays at the same time. */
   redraw() {
+    this.show.leaveMoment();
     const { history } = this, time = history.scale.time(this.position);
     history.clear();
     for (const event of this.events) this.record(event);
@@ -212,6 +213,7 @@ export class Page {
     const passed = Math.max(0, Math.min(100, time - (this.last ?? time)));
     this.last = time;
     if (this.mode !== 'still') this.advance(passed / 1000);
+    this.show.stopAtMoment();
     this.fit.advance(this.jumps ? Infinity : passed);
     if (this.isDirty || Math.abs(this.position - this.drawn) * this.zoom > .2) this.render();
     requestAnimationFrame(next => this.frame(next));

@@ -28,6 +28,7 @@ export class Prompt {
     $('#answer').hidePopover();
     this.page.goLive();
     this.page.follow(null);
+    if (isTyped && this.page.show.awaits(node, line)) return this.page.show.play(''); // or the session would repeat the command
     const own = this.own = { node, line, isPending: true, heard: [] }; // heard: the events that come before the reply
     const reply = await this.page.stream.command(node, line);
     Object.assign(own, reply, { isPending: false }); // the reply names the node that has run the line, which a prefix may choose

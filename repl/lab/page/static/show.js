@@ -1,6 +1,8 @@
 // The panel of a lesson or a talk. It explains each step before it is played. PageDown or the button goes on, so that a
 // presenter needs no terminal.
 import { $, setText } from './dom.js';
+import { findMoment } from './moments.js';
+import { isSameStep } from './samestep.js';
 import { renderComing, renderPlayed } from './showsteps.js';
 
 const MOST_SLIDES = 1000;
@@ -11,6 +13,7 @@ export class Show {
     this.slides = []; // each version of each slide, in the order of their times
     this.played = null; // the slide on which a viewer of this page has gone on
     this.earlier = null; // the slide to which the viewer has gone back, and the position of its picture
+    this.rewound = null; // the slide whose moment the page has shown; the viewer is then free to leave that moment
     this.hasJumped = false; // whether the button that goes on takes the focus, as soon as the panel shows it
     this.hasMore = false; // whether a part of the slide is below the edge of the panel
     $('#show').onsubmit = event => {
@@ -48,6 +51,7 @@ export class Show {
   /** Takes an event, which can have a slide. */
   hear({ slide, at }) {
     if (!slide) return;
+    this.leaveMoment();
     this.slides.push({ ...slide, at });
     if (this.slides.length > MOST_SLIDES) this.slides.shift();
   }
@@ -60,9 +64,30 @@ export class Show {
     return slides.findLast(slide => history.scale.position(slide.at) <= position) ?? slides[0];
   }
 
-  get isLive() { return this.page.mode === 'live'; }
+  /** Whether the picture has stopped at the moment that the latest slide explains. */
+  get isAtMoment() {
+    const { page, earlier } = this;
+    return page.mode === 'still' && earlier?.position === page.position && earlier.slide === this.slides.at(-1);
+  }
+
+  get isLive() { return this.page.mode === 'live' || this.isAtMoment; }
   get canPlay() { return this.isLive && this.slide.waits && this.slide !== this.played; }
   get isAsking() { return this.isLive && !!this.slide.choices; }
+
+  /** Stops the live picture at the moment that the latest slide explains, once it has got there. */
+  stopAtMoment() {
+    const { page, slides } = this, slide = slides.at(-1);
+    if (page.mode !== 'live' || page.stream.isOpening || slide === this.rewound || !(slide?.waits || slide?.outcome)) return;
+    if (!(findMoment(page.history, slides, slide) <= page.position)) return;
+    this.rewound = slide;
+    this.goBackTo(slide);
+  }
+
+  /** Returns from the latest slide's moment to the present, until stopAtMoment finds a moment again. */
+  leaveMoment() { if (this.isAtMoment) this.goToLatest(); }
+
+  /** Reports whether a line typed at a node is the step that Next would play. The page must be live. */
+  awaits(node, line) { return !!this.slide && this.canPlay && !this.isAsking && isSameStep(this.slide, node, line); }
 
   /** Shows the rest of a long slide, returns towards the present, or goes on. */
   goOn() {
@@ -89,15 +114,20 @@ export class Show {
 
   /** Goes to the previous or the next slide, and to the picture that the viewers had before they went on from it. */
   move(direction) {
-    const { page, slides, stops } = this, index = slides.indexOf(this.slide);
+    const { slides, stops } = this, index = slides.indexOf(this.slide);
     const slide = direction < 0 ? stops.findLast(s => slides.indexOf(s) < index) : stops.find(s => slides.indexOf(s) > index);
-    if (direction > 0 && (!slide || slide === stops.at(-1))) page.goLive();
+    if (direction > 0 && (!slide || slide === stops.at(-1))) this.goToLatest();
     else if (slide) this.goBackTo(slide);
+  }
+
+  goToLatest() {
+    this.rewound = null;
+    this.page.goLive();
   }
 
   goBackTo(slide) {
     const { page, slides } = this;
-    page.go(page.history.scale.position(slides[slides.indexOf(slide) + 1].at));
+    page.go(findMoment(page.history, slides, slide) ?? page.history.scale.position(slides[slides.indexOf(slide) + 1].at));
     page.mode = 'still';
     this.earlier = { slide, position: page.position };
   }
@@ -112,7 +142,7 @@ export class Show {
   jump(shown) {
     const slide = this.find(shown);
     if (slide && slide !== this.slides.at(-1)) return this.goBackTo(slide);
-    this.page.goLive();
+    this.goToLatest();
     if (!slide) this.page.stream.skipTo(shown).catch(() => {}); // the page says itself that its server does not answer
   }
 
