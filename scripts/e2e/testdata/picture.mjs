@@ -10,6 +10,7 @@ const { SITE } = process.env, load = name => import(pathToFileURL(`${SITE}/${nam
 const [{ Run }, { History }, { drawRounds }, { Diagram }, { Layout, stack }, { describeBand, findCuts, findLoss }, { CHOICES }] =
   await Promise.all(['run.js', 'page/history.js', 'rounds/index.js', 'page/diagram.js', 'page/layout.js', 'page/messages.js',
     'page/subjects/index.js'].map(load));
+const { findMoment } = await load('page/moments.js');
 new Function(readFileSync(`${SITE}/wasm_exec.js`, 'utf8'))();
 const program = await WebAssembly.compile(gunzipSync(readFileSync(`${SITE}/${readdirSync(SITE).find(name => name.endsWith('.gz'))}`)));
 
@@ -29,6 +30,7 @@ export class Picture {
   history = new History();
   chosen = new Map();
   slide = {};
+  slides = [];
   relays = 0;
   applied = 0; // how often checkOrder has traced a vehicle back to its entry
   committed = new Map(); // by index: what a card has shown there
@@ -59,6 +61,7 @@ export class Picture {
     for (const reported of this.run.events.splice(0)) {
       if (reported.state === 'arrived') assert.ok(reported.sent < reported.at, 'a message arrives before it leaves');
       this.slide = reported.slide ?? this.slide;
+      if (reported.slide) this.slides.push({ ...reported.slide, at: reported.at });
       for (const history of reported.kind === 'reply' ? [] : [this.history, ...this.chosen.values()]) {
         const event = { ...reported };
         drawRounds(history, event);
@@ -75,6 +78,9 @@ export class Picture {
   }
 
   get names() { return this.history.running().map(node => node.name); }
+
+  /** The position at which the latest slide stops the picture, if any. */
+  get moment() { return findMoment(this.history, this.slides, this.slides.at(-1)); }
 
   get rowOrder() { return new Layout(this.history).rows(0, this.history.scale.used).map(row => row.name).join(); }
 

@@ -85,13 +85,23 @@ for (const seed of seeds(1)) {
     });
     assert.equal(orders.size, 1, `the rows move: ${[...orders].join(' | ')}`);
     const [[index, plate]] = stored;
-    assert.deepEqual([plate, l.committed.get(index)[0]], ['LATE', 'new leader']);
+    assert.deepEqual([plate, l.committed.get(index)[0]], ['LATE', 'no-op']);
     assert.ok(l.history.marks.some(mark => mark.what === 'dropped' && mark.plate === 'LATE'));
     l.shows('A commit', /^entry/, /^stored/, /committed$/);
     l.shows('An election', /pre-vote/, /no: old log/);
     l.shows('An election', /pre-vote/, /I would/, /vote for me/, /yes/, /^entry 11/, /rejected/, /^entries 10–/);
     assert.equal(l.arrowsOf['An election'].filter(label => label === 'vote for me?').length, 1, 'one term, one candidate');
     l.shows('The cut ends', new RegExp(`^entries ${index}–`));
+  });
+
+  test(`consensus: the slides about gary's missing entry show it missing (SEED=${seed})`, async () => {
+    const l = await Lesson.start(10, seed), moments = [];
+    l.play(() => {
+      if (l.moment === undefined) return;
+      const hasVan = find(l.history.subject.card('gary', l.moment), 'cell').some(cell => cell.includes('VAN'));
+      moments.push([l.history.headlines.at(l.moment).what, hasVan]);
+    });
+    assert.deepEqual(moments, [['harry is the leader.', false], ['harry is the leader.', false], ['gary rejected entry 11.', false]]);
   });
 }
 
@@ -102,6 +112,10 @@ readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
     const p = await Picture.start({ lesson: i + 1, answer }, Number(SEED));
     assert.match(p.slide.outcome, /^Your session (solves|has only been partly checked)/, p.slide.text);
     assert.equal(p.slide.part, 1, 'the diagram fits the session');
+    if (i === 0) {
+      const plates = ['larry', 'gary'].map(node => p.history.node(node).vehicles(p.moment).map(vehicle => vehicle.plate));
+      assert.deepEqual(plates, [[], ['ABC 123']], 'the picture shows the stale list, before the check heals the network');
+    } else assert.equal(p.moment, undefined, 'the picture shows the present');
     p.wait(1);
     p.check();
   });
