@@ -38,9 +38,9 @@ func testFreePlay(t *testing.T, dir string) {
 	p.checkAccessibility("free play under Raft")
 	p.chooseSubject("")
 	p.wantCarsOnPhones(3)
-	p.growOnPhones("entries of the log → gary")
+	p.growOnPhones("log entries → gary")
 
-	p.click("The same under a CRDT")
+	p.click("Compare with a CRDT")
 	p.await("only the run under Raft loses the message", `['crdt', 'raft'].map(ledger =>
 		document.querySelector('.' + ledger + ' iframe').run.scenario.inputs.some(input => input.kind === 'lose')).join() === 'false,true' &&
 		document.querySelector('#comparison aside').innerText.includes('affect only raft')`)

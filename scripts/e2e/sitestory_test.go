@@ -110,13 +110,13 @@ func testStoryOnPhone(t *testing.T, dir string) {
 		{"Deliver the messages", "A majority agrees", 6},
 		{"Cut larry’s cables", "Who gets in now?", 8},
 		{"Neither", "larry refuses", 8},
-		{"Let pink ask gary", "Only the pink car gets in", 9},
+		{"Let the pink car try", "Only the pink car gets in", 9},
 		{"Repair the cables", "three cars in three spaces", 9},
 		{"Compare the two rules", "you have to choose", 7},
 	} {
 		p.click(step.button)
 		p.wantStep(step.title, step.cars)
-		if step.button == "Let pink ask gary" {
+		if step.button == "Let the pink car try" {
 			p.awaitText("#chapter.wrong", "Neither?")
 		}
 	}

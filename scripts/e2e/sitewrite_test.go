@@ -83,7 +83,7 @@ func testWritingOnPhone(t *testing.T, dir string) {
 		return outer.height < innerHeight / 2 && last.bottom <= outer.bottom + 1 && document.querySelector('#states').offsetHeight < 400;
 	})(document.querySelector('#steps'))`)
 
-	p.attack(answer, "kept", "3 nodes: all stories of up to 6 steps")
+	p.attack(answer, "kept", "3 nodes: every story of up to 6 steps")
 	p.awaitText("#result table", "without tombstones58 bytes")
 	p.checkStoryAccessibility()
 

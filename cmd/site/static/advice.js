@@ -39,12 +39,12 @@ function adviseUnderCRDT(history, inputs, hasCompared) {
     return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, inputs, node) };
   }
   if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
-    const text = 'You can click a message in flight to lose it. But what if a node gets no messages at all?';
+    const text = 'You can drop a moving message by clicking it. But what if a node gets no messages at all?';
     return { text, label: `Cut ${node} off`, node, line: `partition ${node} | ${others.join(' ')}` };
   }
   if (!hasCompared) {
     const text = 'Here each node decides alone. Under Raft, a majority must agree. What would your commands do there?';
-    return { text, label: 'The same under Raft', compares: true };
+    return { text, label: 'Compare with Raft', compares: true };
   }
   if (others.length && !history.lives.some(life => life.turn === 'died')) {
     const text = `Each gate runs on one node. What happens to ${node}’s gates if it dies?`;
@@ -104,12 +104,12 @@ function adviseUnderRaft(history, inputs, hasCompared, hasDisks) {
     return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, inputs, leader) };
   }
   if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
-    const text = 'You can click a message in flight to lose it. But what if the leader gets no messages at all?';
+    const text = 'You can drop a moving message by clicking it. But what if the leader gets no messages at all?';
     return { text, label: `Cut ${leader} off`, speed: 'messages', node: leader, line: `partition ${leader} | ${others.join(' ')}` };
   }
   if (!hasCompared) {
     const text = 'Here a majority must agree. Under a CRDT, each node decides alone. What would your commands do there?';
-    return { text, label: 'The same under a CRDT', compares: true };
+    return { text, label: 'Compare with a CRDT', compares: true };
   }
   if (isMajority(others) && !isFaulty && !history.lives.some(life => life.turn === 'died')) {
     const text = `Kill ${leader}, the leader, and watch the others elect a new one in slow motion.`;

@@ -12,7 +12,7 @@ export class Suggestion {
     for (const words of document.querySelectorAll('[data-ledger]')) words.hidden = words.dataset.ledger !== this.ledger;
     $(`#play${this.ledger}`).setAttribute('aria-current', 'page');
     Object.assign($('#switch'), { href: address, textContent: `Play under ${name}` });
-    setText($('#compare'), `The same under ${name}`);
+    setText($('#compare'), `Compare with ${name}`);
     $('#headline').append($('#greeting'));
     $('#note').after($('#suggestion'));
     $('#suggestion .primary').onclick = () => this.follow(this.advice);
@@ -33,6 +33,7 @@ export class Suggestion {
   render() {
     const { history, stream, mode, followed } = this.page, { inputs } = stream.state;
     document.body.classList.toggle('untouched', !inputs.length && mode === 'live' && !followed);
+    $('#opening').hidden = stream.scenario.setup.vehicles?.join() !== 'TAXI,VAN'; // old links have another setup
     if (stream.isOpening) return;
     this.advice = advise(history, inputs, this.hasCompared, stream.scenario.setup);
     setText($('#suggestion p'), this.advice.text);

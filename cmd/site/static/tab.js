@@ -17,6 +17,10 @@ import { Suggestion } from './suggestion.js';
 import { Visit } from './visit.js';
 
 const frame = frameElement?.run ? frameElement : null; // the frame of a comparison in which this page is one of two
+const AFTER_SETUP = 400; // units before the first vehicle of free play; they push the start of the nodes out of view
+
+const isAboutVehicle = mark => mark.plate || mark.entry?.wants.some(want => want.plate);
+const bringsVehicle = ({ made, group }) => (made ?? group?.log.flatMap(entry => entry.wants))?.some(change => change.plate);
 
 class TabPage extends Page {
   isStopped = false; // the viewer has paused the cluster
@@ -45,12 +49,14 @@ class TabPage extends Page {
   get firstInView() {
     const { inputs: [input] } = this.stream.state, { scale, marks } = this.history;
     if (lesson) return super.firstInView;
-    if (!input || input.kind === 'measure') return marks.find(mark => mark.plate)?.x;
+    if (!input || input.kind === 'measure') return marks.find(isAboutVehicle)?.x;
     return Math.max(scale.position(START + input.at / 1000), !frame && super.firstInView || 0);
   }
 
   record(reported) {
     const event = { ...reported }; // the rounds may change it
+    const { scale, marks } = this.history, { vehicles } = this.stream.scenario.setup;
+    if (vehicles?.length && bringsVehicle(event) && !marks.some(isAboutVehicle)) scale.skip(event.at, AFTER_SETUP);
     drawRounds(this.history, event);
     super.record(event);
   }

@@ -96,7 +96,7 @@ func TestMessagesOfRaft(t *testing.T) {
 	inTab(t, Setup{Ledger: "raft"}, func(p *page) {
 		p.want("harry> track_entry A 1", "ok")
 		p.awaitMessage("harry", "larry", "a proposed log entry")
-		p.awaitMessage("larry", "gary", "entries of the log")
+		p.awaitMessage("larry", "gary", "log entries")
 		p.awaitMessage("larry", "gary", "a heartbeat")
 		p.want("harry> await converged", "ok")
 		p.want("harry> kill-node larry", "ok")

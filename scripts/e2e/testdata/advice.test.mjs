@@ -44,7 +44,7 @@ class Visitor {
   follow() {
     const labels = [];
     while (labels.length < 25) {
-      const hasCompared = labels.includes('The same under a CRDT');
+      const hasCompared = labels.includes('Compare with a CRDT');
       const { text, label, node, line, compares } = advise(this.history, this.run.inputs, hasCompared, this.setup);
       labels.push(label);
       if (compares) continue;
@@ -62,10 +62,10 @@ test(`the suggestions show a refusal and an election, and lead to the course (SE
   assert.notEqual(first, second);
   assert.deepEqual([...new Set(labels)], [
     'Let a vehicle in', 'Cut larry off', 'Let a vehicle in at larry', 'Let a vehicle in at gary', 'Heal the network',
-    'The same under a CRDT', `Kill ${first}`, `Start ${first} again`, 'Start mary', 'Take the course',
+    'Compare with a CRDT', `Kill ${first}`, `Start ${first} again`, 'Start mary', 'Take the course',
   ]);
   const crdt = await Visitor.arrive(Number(SEED), 'crdt');
-  for (const { node, line } of visitor.run.inputs.slice(0, labels.indexOf('The same under a CRDT'))) crdt.type(node, line);
+  for (const { node, line } of visitor.run.inputs.slice(0, labels.indexOf('Compare with a CRDT'))) crdt.type(node, line);
   assert.deepEqual([visitor, crdt].map(({ history }) => history.node('larry').now.taken), [6, 7], 'the comparison has something to show');
 });
 

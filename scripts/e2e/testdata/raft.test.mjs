@@ -38,7 +38,7 @@ test(`a kill starts the election early (SEED=${SEED})`, async () => {
   p.ask('gary', 'kill-node larry');
   p.wait(2);
   assert.deepEqual([notes('disconnected').length, notes('timed out').length], [2, 0]);
-  assert.match(headline(), /is the leader.*broken connection to larry/);
+  assert.match(headline(), /is the leader.*lost its connection to larry/);
 });
 
 test(`a pre-vote fails while the others hear the leader (SEED=${SEED})`, async () => {
@@ -79,7 +79,7 @@ test(`the point where two logs diverge stays in view (SEED=${SEED})`, async () =
   for (let i = 0; i < 12; i++) p.ask('gary', `track_entry A${i} 1`);
   const [short, long] = [cells('larry'), cells('gary')];
   assert.deepEqual(short[0], long[0]);
-  assert.deepEqual([short[1], long[1]], [[long[1][0], 'LATE', 'term 2'], [short[1][0], 'new leader', 'term 3']]);
+  assert.deepEqual([short[1], long[1]], [[long[1][0], 'LATE', 'term 2'], [short[1][0], 'no-op', 'term 3']]);
   assert.deepEqual([short[7], long[7][1]], [[], 'A11']);
 });
 
@@ -137,6 +137,7 @@ for (const hasDisks of [false, true]) {
       append(short, `${short + 1}–${long + 1}`),
     ]);
     assert.match(headline(), new RegExp(`repaired harry’s log.*it had no entry ${long}\\. The logs matched at ${short}`));
+    assert.match(history.arrows.findLast(arrow => arrow.indexes).text[1], new RegExp(`its entry ${short} .* gary has the same entry`));
     assert.equal(history.subject.hasCard(history.node('larry').now), hasDisks, 'only a disk keeps the log of a dead node');
     p.check();
   });
@@ -155,7 +156,7 @@ for (const actions of [['hold', 'release'], ['lose']]) {
     const { p, history } = await start();
     p.run.add({ kind: 'command', node: 'larry', line: 'track_entry X 1' });
     p.wait(.001);
-    const { id } = [...p.run.messages.values()].find(m => m.to === 'harry' && m.what === 'entries of the log');
+    const { id } = [...p.run.messages.values()].find(m => m.to === 'harry' && m.what === 'log entries');
     for (const kind of actions) {
       p.run.add({ kind, messages: [id] });
       p.wait(.3);
@@ -172,6 +173,8 @@ test(`an append is rejected because the terms differ (SEED=${SEED})`, async () =
   play(p, 'larry> track_entry LATE 1');
   play(p, `gary> kill-node ${history.node('gary').now.group.leader}`, 'larry> heal');
   assert.match(history.arrows.findLast(arrow => arrow.label === 'rejected').text[1], /from term 3 first, but its own was from term 2/);
+  const { text: [, why], indexes: [first] } = history.arrows.findLast(arrow => arrow.indexes);
+  assert.match(why, new RegExp(`\\(term 2\\) could match.* is from term 3, so it went back to ${first - 1}, its last entry from term 2`));
 });
 
 test(`a phone's cards keep the headline's entry in view (SEED=${SEED})`, async () => {

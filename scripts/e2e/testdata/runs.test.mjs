@@ -79,7 +79,7 @@ test(`the suggestions overfill the lot, and lead to the course (SEED=${seed})`, 
   }
   assert.deepEqual([...new Set(labels)], [
     'Let a vehicle in', 'Cut larry off', 'Let a vehicle in at larry', 'Let a vehicle in at gary', 'Heal the network',
-    'The same under Raft', 'Kill larry', 'Start larry again', 'Start mary', 'Take the course',
+    'Compare with Raft', 'Kill larry', 'Start larry again', 'Start mary', 'Take the course',
   ]);
   assert.deepEqual([...run.replies.values()].filter(reply => !reply.ok), []);
   assert.equal(difference.sentence,

@@ -48,8 +48,8 @@ export class Elections extends Rounds {
       return mark('timed out', [`${node}'s election timeout expired.`, `It had heard nothing from ${leader} for ${silence}.`]);
     }
     if (history.node(leader).now.state === 'dead') {
-      const cause = `The broken connection to ${leader} started the election early.`;
-      return mark('disconnected', [cause, `${node} didn't wait for its timeout.`]);
+      const cause = `${node} lost its connection to ${leader}.`;
+      return mark('disconnected', [cause, "Unlike in the Raft paper, it doesn't wait for its election timeout."]);
     }
   }
 

@@ -10,7 +10,7 @@ const MOST_APPENDS = 500; // enough to cover the round trip on a slow link
 export class Repairs extends Rounds {
   /** @type {Part[]} the latest appends */
   appends = [];
-  /** @type {Map<string, {append: Part, reason: string, retry?: Part}>} by follower: its last rejection, until it is repaired */
+  /** @type {Map<string, {append: Part, reply: Part, reason: string, retry?: Part}>} by follower: its last rejection, until it is repaired */
   rejections = new Map();
 
   /** @type {Rounds['choose']} */
@@ -39,16 +39,16 @@ export class Repairs extends Rounds {
     history.addNote(follower, x, end < index ? `${index} missing` : `${index} differs`, 'bad', text);
     history.headlines.add(history.scale.place(reply.at), 6, 'note', { text, indexes: [index] });
     const problem = end < index ? `it had no entry ${index}` : `its entry ${index} was from ${ownTerm}, not ${append.logTerm}`;
-    this.rejections.set(follower, { append, reason: `${follower} rejected ${what} because ${problem}.` });
+    this.rejections.set(follower, { append, reply, reason: `${follower} rejected ${what} because ${problem}.` });
   }
 
   /** @type {Rounds['hear']} Announces the repair once the follower has stored the retry. */
   hear(event) {
     super.hear(event);
-    const { kind, node, group, at } = event, { append, reason, retry } = this.rejections.get(node) ?? {};
+    const { kind, node, group, at } = event, { append, reply, reason, retry } = this.rejections.get(node) ?? {};
     if (kind !== 'group' || !append || group.tail?.at(-1).term !== append.term || group.tail.at(-1).index < append.index) return;
     this.rejections.delete(node);
-    if (!retry) return; // it got a snapshot instead
+    if (!retry || !reply) return; // it got a snapshot instead
     const { history } = this, { scale } = history, { from, index, entries, sent } = retry;
     const remedy = `The logs matched at ${index}, so ${from} sent ${entryRange(index + 1, index + entries)}.`;
     const text = [`${from}, the leader, repaired ${node}’s log.`, `${reason} ${remedy}`];
@@ -56,5 +56,20 @@ export class Repairs extends Rounds {
     history.addNote(from, scale.position(sent), 'retries', 'ink', text);
     history.headlines.add(scale.place(at), 6, 'note', { text, indexes: [index + 1, append.index, index + entries] });
     event.isRetry = true;
+    event.whyResent = this.explainRetry(reply, retry);
+  }
+
+  /**
+   * Says how the leader chose where to resume. A rejection carries the index and term of the follower's last entry that
+   * might match, and the leader skips its own entries from later terms: see findConflictByTerm in go.etcd.io/raft.
+   * @type {(reply: Part, retry: Part) => string}
+   */
+  explainRetry({ from: follower, to: leader, rejectHint, logTerm }, { index, sent }) {
+    const { history } = this, hint = `${follower} had replied that nothing after its entry ${rejectHint} (term ${logTerm}) could match.`;
+    if (index === rejectHint) return `${hint} ${leader} has the same entry, so it resumed after that one.`;
+    const own = findEntry(history, history.node(leader), history.scale.position(sent), rejectHint);
+    if (!own || own.term <= logTerm) return `${hint} To be safe, ${leader} went back further, and resumed after ${index}.`;
+    return `${hint} ${leader}’s entry ${rejectHint} is from term ${own.term}, so it went back to ${index}, ` +
+      `its last entry from term ${logTerm} or earlier, and resumed after that one.`;
   }
 }

@@ -4,8 +4,8 @@ const NAMES = ['larry', 'gary', 'harry'];
 const CABLES = [['larry', 'gary'], ['larry', 'harry'], ['gary', 'harry']];
 
 // The descriptions of messages come from repl/lab/tab. The picture leaves out all messages that are not about a car.
-const BRINGS_CARS = /^(the entry of|the missing changes|entries of the log|news of what is committed)/;
-const SIGNS = { 'entries of the log': 'question', 'a confirmation of its log': 'yes' };
+const BRINGS_CARS = /^(the entry of|the missing changes|log entries|news of what is committed)/;
+const SIGNS = { 'log entries': 'question', 'an acknowledgement': 'yes' };
 
 const newNode = name => ({
   name,

@@ -92,7 +92,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'The copies merge: four cars in three spaces.',
-    text: 'The computers fetch what they missed. Data that merges like this is a CRDT. No car had to wait, but the lot is overfull.',
+    text: 'Data that merges like this is a conflict-free replicated data type (CRDT). No car had to wait, but the lot is overfull.',
     button: 'Crash harry',
   });
   return nodes.lot('larry');
@@ -152,7 +152,7 @@ async function tellRaft(nodes) {
     chapter,
     title: 'larry refuses even though a space is free.',
     text: 'larry alone isn’t a majority, so it turns every car away. The others assume it’s dead and take over its gate.',
-    button: 'Let pink ask gary',
+    button: 'Let the pink car try',
   });
   const refusing = nodes.lot('larry');
 

@@ -54,7 +54,7 @@ export function showSizes(sizes) {
 }
 
 const describeSearch = ({ nodes, isNarrow, steps, situations }) => create('li', {}, `${nodes} nodes` +
-  `${isNarrow ? ', one car, no delay' : ''}: all stories of up to ${steps} steps, which end in ${number(situations)} different situations`);
+  `${isNarrow ? ', one car, no delay' : ''}: every story of up to ${steps} steps (${number(situations)} distinct outcomes)`);
 
 function reportSuccess({ searches }, name) {
   const stories = STORIES.reduce((sum, { count }) => sum + count, 0);

@@ -42,6 +42,7 @@ export function drawArrowLabels(diagram, labels) {
     drawn.push(label);
     const { text, x, y, angle, size, half, boxes } = place;
     taken.push(...boxes);
+    diagram.labels.taken.push(...boxes);
     c.save();
     c.translate(x, y);
     c.rotate(angle);

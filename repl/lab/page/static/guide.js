@@ -7,6 +7,7 @@ import { drawRing } from './timers.js';
 
 const WIDTH = 130, HEIGHT = 44, TOP = 10, BOTTOM = 34; // of a drawing, and of the lines of its two nodes, in units
 const [OLD, NEW] = [0, 1]; // the colours of the vehicles before and after a change
+const YELLOW = '#ffe14d', ON_YELLOW = '#14171c'; // as in cards.css
 
 /** Draws the lines of two nodes. The vehicles of each node change at a place, or never. */
 function drawNodes(pen, first = Infinity, second = Infinity) {
@@ -66,6 +67,25 @@ function drawEntry(pen, hasMajority) {
   if (hasMajority) pen.shape(NEW, 84, y, 9);
 }
 
+/** Draws the last two cells of a log card. Each has an index, a content and a term, and may be marked 'dashed' or 'yellow'. */
+function drawCells(pen, ...cells) {
+  const { c, theme } = pen, colour = theme.soft;
+  cells.forEach(([index, content, mark], i) => {
+    const left = 2 + 64 * i, ink = mark === 'dashed' ? colour : theme.background, style = { size: 13, colour: ink, align: 'center' };
+    pen.box(left, 1, left + 60, HEIGHT - 1, mark === 'dashed' ? theme.background : colour, 5);
+    if (mark === 'dashed') {
+      Object.assign(c, { strokeStyle: colour, lineWidth: 2 });
+      c.setLineDash([5, 3]);
+      c.stroke();
+      c.setLineDash([]);
+    }
+    if (mark === 'yellow') pen.box(left + 2, 3, left + 58, 16, YELLOW, 3);
+    pen.text(index, left + 30, 10, { ...style, weight: 700, colour: mark === 'yellow' ? ON_YELLOW : ink });
+    pen.text(content, left + 30, 23, style);
+    pen.text('t2', left + 30, 36, style);
+  });
+}
+
 /** How to read the picture: a function that draws a sign, and what it means. */
 const SIGNS = [
   [pen => drawComparison(pen, '=', OLD), 'Same colour and shape: these nodes have the same vehicles.'],
@@ -112,7 +132,7 @@ const SIGNS = [
   }, 'A coloured car: some nodes are missing this vehicle.'],
 ];
 
-/** The terms of Raft, for nodes with --ledger raft: a function that draws a sign, the term, and its explanation. */
+/** The terms of Raft, for nodes with --ledger raft: a function that draws a sign, then each term and its explanation. */
 const TERMS = [
   [pen => {
     pen.box(0, 9, WIDTH, 35, pen.theme.soft, 6);
@@ -121,13 +141,18 @@ const TERMS = [
   [pen => {
     pen.line(0, 22, WIDTH, 22, { colour: pen.content(OLD), width: 5 });
     pen.ring(60, 22, 11, '?');
-  }, 'Term:', 'begins when a node asks the others for their votes.'],
+  }, 'Term:', 'a numbered period. It begins when a candidate asks for votes.'],
   [pen => {
     pen.line(0, 22, WIDTH, 22, { colour: pen.content(OLD), width: 5 });
     pen.ring(60, 22, 11, '✓');
   }, 'Vote:', 'each node gets one per term. A majority makes a leader.'],
-  [pen => drawEntry(pen), 'Entry:', "a change waiting in a node's log."],
+  [pen => drawEntry(pen), 'Entry:', 'an item in the log. The frame lasts until the node knows it is committed.'],
   [pen => drawEntry(pen, true), 'Majority:', 'more than half of the nodes. The leader needs them to commit an entry.'],
+  [pen => drawCells(pen, ['9', 'TAXI'], ['10', 'VAN']), 'Log card:', 'each cell is an entry, with its index (9) and its term (t2).'],
+  [pen => drawCells(pen, ['9', 'TAXI', 'yellow'], ['10', 'VAN', 'dashed']), 'Yellow:', 'the headline is about this index.',
+    'Dashed:', 'not known to be committed.'],
+  [pen => drawCells(pen, ['2', 'no-op'], ['3', 'conf']), 'Housekeeping:',
+    'no-op is empty; conf or voters changes who votes; set changes a setting; gate assigns a gate.'],
 ];
 
 /** The terms for what only a tab can draw. */
@@ -141,10 +166,9 @@ export class Guide {
     this.page = page;
     this.drawings = []; // a canvas, and the function that draws on it
     for (const [draw, text] of SIGNS) this.add('#signs', draw).append(text);
-    for (const [draw, term, text] of [...TERMS, ...page.moreTerms ?? []]) {
+    for (const [draw, ...words] of [...TERMS, ...page.moreTerms ?? []]) {
       const line = this.add('#terms', draw);
-      make('b', '', line).textContent = term;
-      line.append(' ' + text);
+      words.forEach((text, i) => i % 2 ? line.append(` ${text} `) : make('b', '', line).append(text));
     }
     $('#help').onclick = () => this.open();
     $('#guide button').onclick = () => $('#guide').hidePopover();

@@ -13,7 +13,7 @@ function crosses({ left, top, right, bottom }, [x1, y1, x2, y2]) {
   return Math.min(...corners) <= 0 && Math.max(...corners) >= 0;
 }
 
-const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+export const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
 
 /** Joins a label to its mark. Without this line, a label between two marks could belong to either. */
 function drawStem(pen, box, { stem: [x, top, bottom], colour }) {

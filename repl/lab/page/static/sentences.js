@@ -97,7 +97,7 @@ export class Sentences {
   refusal({ node, plate, gate, why, count: total, x }) {
     const { group } = this.history.node(node).at(x), reason = REFUSALS[why], where = gate ? ` at gate ${gate}` : '';
     if (total > 1) return [`${node} turned ${count(total, 'vehicle')} away.`];
-    if (why === 'unknown') return [`The request for ${plate} got no answer in time.`, 'The group may or may not apply it later.'];
+    if (why === 'unknown') return [`The request for ${plate} got no answer in time.`, 'The change may or may not take effect.'];
     if (why === 'unreachable' && group) return [`${node} refused the request for ${plate}.`, this.explainRefusal(node, group, gate, x)];
     const what = why === 'absent' ? `${plate} could not leave${where || ` at ${node}`}.` : `${node} turned ${plate} away${where}.`;
     return [what, reason && (group ? `${capital(reason)}.` : `As far as ${node} knew, ${reason}.`)];
@@ -239,7 +239,8 @@ export class Sentences {
     const reason = this.explainTakeover(node, why, x);
     if (groups.length === 1) return [`${capital(gateList(all))} ${run}: ${nodeNames(groups[0].owners)}.`, reason];
     if (groups.length > MOST_GROUPS) return [`${all.length} gates ${run}.`, reason];
-    return [`${capital(gateList(all))} ${run}.`, capital(groups.map(({ gates, owners }) => `${gateList(gates)} on ${nodeNames(owners)}`).join(', ')) + '.'];
+    const places = groups.map(({ gates, owners }) => `${nodeNames(owners)} run ${gateList(gates)}`);
+    return [`${capital(gateList(all))} ${run}.`, places.join('; ') + '.'];
   }
 
   /** Returns the gates that several nodes run at a position, in groups with the same owners. */

@@ -53,6 +53,14 @@ export class TimeScale {
     this.positions.push(Math.max(time < this.usedAt ? 0 : this.used, this.positions[last] + width));
   }
 
+  /** Leaves a gap of any width before a moment. It doesn't count against the budget. */
+  skip(time, width) {
+    this.mark(time);
+    this.used = this.place(time) + width;
+    this.times.push(this.times.at(-1));
+    this.positions.push(this.used);
+  }
+
   /** Leaves a gap after a moment, to separate it from effects that have the same timestamp. */
   separate(time) {
     const width = Math.min(GAP, this.left / 4);
@@ -81,7 +89,8 @@ export class TimeScale {
 
   time(position) {
     const i = lastIndexUpTo(this.positions, position);
-    return i < 0 ? this.times[0] ?? 0 : this.times[i] + FINEST * Math.expm1((position - this.positions[i]) / UNIT);
+    if (i < 0) return this.times[0] ?? 0;
+    return Math.min(this.times[i] + FINEST * Math.expm1((position - this.positions[i]) / UNIT), this.times[i + 1] ?? Infinity);
   }
 
   forgetBefore(position) {

@@ -1,7 +1,7 @@
 export default {
   title: 'Count cars',
-  goal: '`read` returns how many times a car has come in, at any node. Each entry that the node has heard of counts exactly once, ' +
-    'even if the car has since left.',
+  goal: '`read` returns how many times a car has come in, at any node. It must count every entry that this node knows about, ' +
+    'even if the car has since left, and never count one twice.',
   hint: 'A single number can’t tell you which entries both nodes have counted. Keep one number per node, and let each node ' +
     'increase only its own.',
   lesson: 4,

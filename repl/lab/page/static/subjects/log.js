@@ -63,9 +63,9 @@ export class Log extends Subject {
   }
 
   /** @type {Subject['hear']} */
-  drawRepair({ node, group: { leader } }, x) {
+  drawRepair({ node, group: { leader }, whyResent }, x) {
     if (!this.repair) return;
-    const { history, repair: { range, last, indexes } } = this, text = [`${leader} sent ${node} ${range}.`];
+    const { history, repair: { range, last, indexes } } = this, text = [`${leader} sent ${node} ${range}.`, whyResent];
     const labels = { label: range, shortLabel: range.replace('entries ', '') };
     const arrows = history.arrows.filter(a => a.message === 'entry' && a.to === node && a.x === x);
     arrows.forEach((arrow, i) => Object.assign(arrow, { text, indexes }, i ? { label: '' } : labels));

@@ -6,8 +6,9 @@ const FEWEST_COLUMNS = 4, MOST_COLUMNS = 8; // a node reports eight entries at a
 const WRAP = 10; // letters after which a plate wraps, if the card is tall enough
 const ROOMY = 440, TALL = 104; // units; a narrower or lower card abbreviates its words
 /** @type {Record<string, string>} */
-const ABBREVIATIONS = { 'new leader': 'no-op', voters: 'conf', setting: 'set' };
+const ABBREVIATIONS = { voters: 'conf', setting: 'set' };
 const TERM_COLOURS = 3; // see cards.css
+const NO_OP = ' A leader adds one when its term begins, or in place of a change of voters that came too early.';
 
 /** @typedef {import('./log.js').Entry} Entry */
 /** @typedef {import('../nodehistory.js').NodeHistory} Node */
@@ -19,14 +20,14 @@ const TERM_COLOURS = 3; // see cards.css
  * @param {Entry} entry
  */
 export function describe({ roster, wants: [first, second] }) {
-  if (!first) return roster ? 'voters' : 'new leader';
+  if (!first) return roster ? 'voters' : 'no-op';
   if (first.plate) return (first.what === 'exit' ? '− ' : '') + first.plate + (second?.plate ? ' …' : '');
   return first.what === 'set' ? 'setting' : 'gate';
 }
 
 /** @type {(entry: Entry) => string} */
 function explain({ roster, wants: [first, second] }) {
-  if (!first) return roster ? 'a change to the list of voters and learners' : "an empty entry, such as a new leader's first";
+  if (!first) return roster ? 'a change to the list of voters and learners' : 'an empty entry, or no-op';
   /** @type {Record<string, string>} */
   const requests = {
     entry: `a request to let ${first.plate} in`,
@@ -43,8 +44,9 @@ function tipOf(node, position, entry, isTopic) {
   const old = node.at(position).group.replaced.find((/** @type {Entry} */ e) => e.index === index && e.term !== term);
   const status = committed ? 'It is committed.' : `${node.name} has stored it, but doesn't know whether it is committed.`;
   const past = old ? ` It replaced ${explain(old)}, from term ${old.term}.` : '';
+  const origin = describe(entry) === 'no-op' ? NO_OP : '';
   const key = isTopic ? ' Yellow marks the index that the headline is about.' : '';
-  return { what: `Entry ${index}, term ${term}: ${explain(entry)}.`, more: status + past + key };
+  return { what: `Entry ${index}, term ${term}: ${explain(entry)}.`, more: status + origin + past + key };
 }
 
 /** @type {(width: number, height: number, small?: boolean) => number} Returns how many legible letters fit across the cells. */

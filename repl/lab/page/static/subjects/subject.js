@@ -55,7 +55,7 @@ export class Subject {
   hear(_event, _x) {}
 
   /** @type {(position: number) => string} Returns the words above the cards, which the time follows. */
-  heading(_position) { return 'What each has at'; }
+  heading(_position) { return 'The lots at'; }
 
   /** @type {(view: Record<string, any> | null) => boolean} Reports whether a node in this state gets a card. */
   hasCard(view) { return isUp(view); }

@@ -80,10 +80,10 @@ test('headline: it names the nodes of each gate that runs twice', () => {
   const reason = 'The lot has more gates now.';
   equal(run('gary', [1]), ['Gate 1 runs on two nodes at once: gary and larry.', reason], 'one gate');
   equal(run('gary', [3]), ['Gates 1 and 3 run on two nodes at once: gary and larry.', reason], 'two gates');
-  equal(run('harry', [2, 4]), ['Gates 1, 2, 3 and 4 run on two nodes at once.', 'Gates 1 and 3 on gary and larry, gates 2 and 4 on harry and larry.'], 'two pairs of nodes');
-  equal(run('moe', [1]), ['Gates 1, 2, 3 and 4 run on several nodes at once.', 'Gate 1 on moe, gary and larry, gates 2 and 4 on harry and larry, gate 3 on gary and larry.'], 'a gate on three nodes');
+  equal(run('harry', [2, 4]), ['Gates 1, 2, 3 and 4 run on two nodes at once.', 'gary and larry run gates 1 and 3; harry and larry run gates 2 and 4.'], 'two pairs of nodes');
+  equal(run('moe', [1]), ['Gates 1, 2, 3 and 4 run on several nodes at once.', 'moe, gary and larry run gate 1; harry and larry run gates 2 and 4; gary and larry run gate 3.'], 'a gate on three nodes');
   equal(run('curly', [4]), ['4 gates run on several nodes at once.', reason], 'too many groups for a headline');
-  equal(run('larry', [1, 2, 3, 4], false), ['Gates 1 and 4 run on two nodes at once.', 'Gate 1 on moe and gary, gate 4 on curly and harry.'], 'after larry has stopped its gates');
+  equal(run('larry', [1, 2, 3, 4], false), ['Gates 1 and 4 run on two nodes at once.', 'moe and gary run gate 1; curly and harry run gate 4.'], 'after larry has stopped its gates');
 });
 
 test('headline: a node believes that another one has failed only while it does not see it', () => {

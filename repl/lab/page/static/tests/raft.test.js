@@ -96,5 +96,6 @@ test('page: without faults, it offers no way to cut the network', () => {
 test('help: it explains the words of Raft', () => {
   document.body.dispatch('keydown', { key: '?' });
   const texts = document.querySelector('#terms').querySelectorAll('canvas').flatMap(canvas => canvas.getContext().texts);
-  equal([document.querySelector('#raft').hidden, texts], [false, ['leads in term 2', '?', '✓']], 'the drawings of the terms');
+  const cells = ['9 TAXI', '10 VAN', '9 TAXI', '10 VAN', '2 no-op', '3 conf'].flatMap(cell => [...cell.split(' '), 't2']);
+  equal([document.querySelector('#raft').hidden, texts], [false, ['leads in term 2', '?', '✓', ...cells]], 'the drawings of the terms');
 });

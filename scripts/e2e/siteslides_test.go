@@ -1,0 +1,60 @@
+//go:build long
+
+package e2e
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// Free play opens on its two vehicles, and a message in flight gives up its label rather than cover another.
+func testReadablePicture(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	server, _ := serveSite(t, dir, false)
+	home := server.URL + "/some/where/play.html"
+	const isLabelled = `button => getComputedStyle(button.firstChild).visibility === 'visible'`
+
+	p := openSite(t, browser, home)
+	p.await("the diagram shows the vehicles, and nothing from the setup", `(({ diagram, history, position, view }) => {
+		const inView = history.marks.filter(mark => mark.x <= position && diagram.x(mark.x) > view.left);
+		const plates = inView.map(mark => history.changes.get(mark.dots[0]).plate);
+		return [...new Set(plates)].join() === 'TAXI,VAN';
+	})(parking)`)
+
+	p = p.replace(browser, home+"?ledger=raft")
+	evaluate[any](p, `parking.pause(true)`)
+	evaluate[bool](p, `!parking.prompt.run('larry', 'isolate larry')`)
+	p.await("the cluster has the command", `parking.stream.state.inputs.length === 1`)
+	p.stepUntil("a request for a pre-vote")
+	p.await("a message with room has its label", `[...document.querySelectorAll('.message')].some(`+isLabelled+`)`)
+	p.stepUntil("a vote")
+	p.await("the vote's label leaves those of the election readable",
+		`[...document.querySelectorAll('.message[title$="a vote"]')].map(`+isLabelled+`).join() === 'false'`)
+}
+
+// stepUntil skips from message to message until one with this description is in flight.
+func (p *tab) stepUntil(what string) {
+	p.t.Helper()
+	for !evaluate[bool](p, `parking.stream.state.messages.some(m => m.what === '`+what+`')`) {
+		p.stepToMessage()
+	}
+}
+
+// Typing a slide's command plays the slide, and the run records that as Next, which "Resume the lesson" keeps.
+func testTypedStep(t *testing.T, dir string) {
+	server, _ := serveSite(t, dir, false)
+	p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-10.html")
+	p.playSlide()
+	p.playSlide()
+	p.await("the slide waits for TAXI", `parking.show.canPlay && parking.show.slide.command === 'track_entry TAXI 1'`)
+
+	p.do(chromedp.Focus(chromedp.ID("line")))
+	p.send("track_entry TAXI 1", kb.Enter)
+
+	p.awaitText("#show .played", "2 of 3 spaces free")
+	p.playSlide()
+	p.await("the lesson goes on, and the run has no command", `parking.show.slide.command === 'isolate gary' &&
+		parking.stream.state.inputs.every(input => input.kind === 'next')`)
+}
