@@ -118,7 +118,9 @@ export class Diagram {
   drawDurations() {
     const { pen, view, history: { scale, subject } } = this, { theme } = view, y = 14;
     for (const { period: { from, to }, left, right } of this.periods(subject.periods.filter(period => period.to <= view.position))) {
-      const label = duration(scale.time(to) - scale.time(from)), size = Math.min(17, 17 * (right - left - 4) / pen.textWidth(label, 17));
+      const ms = scale.time(to) - scale.time(from), hundredths = Math.round(ms / 10); // so that the steps add up to a timeout
+      const label = hundredths >= 10 && hundredths < 100 ? `${hundredths / 100} s` : duration(ms);
+      const size = Math.min(17, 17 * (right - left - 4) / pen.textWidth(label, 17));
       pen.box(left + 1.5, y + 13, right - 1.5, y + 17, theme.ink);
       if (size >= 9) pen.text(label, (left + right) / 2, y, { size, align: 'center' });
       for (const x of [left, right]) pen.line(x, y + 13, x, view.bottom, { colour: theme.line, width: 1 });
