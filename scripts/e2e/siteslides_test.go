@@ -9,12 +9,11 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// Free play opens on its two vehicles, and a message in flight gives up its label rather than cover another.
+// Free play opens on its two vehicles, and a message in flight keeps its label clear of the others.
 func testReadablePicture(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)
 	home := server.URL + "/some/where/play.html"
-	const isLabelled = `button => getComputedStyle(button.firstChild).visibility === 'visible'`
 
 	p := openSite(t, browser, home)
 	p.await("the diagram shows the vehicles, and nothing from the setup", `(({ diagram, history, position, view }) => {
@@ -27,11 +26,15 @@ func testReadablePicture(t *testing.T, dir string) {
 	evaluate[any](p, `parking.pause(true)`)
 	evaluate[bool](p, `!parking.prompt.run('larry', 'isolate larry')`)
 	p.await("the cluster has the command", `parking.stream.state.inputs.length === 1`)
-	p.stepUntil("a request for a pre-vote")
-	p.await("a message with room has its label", `[...document.querySelectorAll('.message')].some(`+isLabelled+`)`)
 	p.stepUntil("a vote")
-	p.await("the vote's label leaves those of the election readable",
-		`[...document.querySelectorAll('.message[title$="a vote"]')].map(`+isLabelled+`).join() === 'false'`)
+	p.await("the vote has a label, which covers no other", `(label => {
+		const { labels, view: { unit } } = parking.diagram, origin = document.querySelector('#diagram').getBoundingClientRect();
+		const { left, right, top, bottom } = label.getBoundingClientRect();
+		const covers = box => left < origin.x + box.right * unit - 1 && right > origin.x + box.left * unit + 1 &&
+			top < origin.y + box.bottom * unit - 1 && bottom > origin.y + box.top * unit + 1;
+		const hasCaughtUp = parking.edge - parking.position < 1;
+		return hasCaughtUp && getComputedStyle(label).visibility === 'visible' && !labels.taken.some(covers);
+	})(document.querySelector('.message[title$="a vote"] span'))`)
 }
 
 // stepUntil skips from message to message until one with this description is in flight.

@@ -1,6 +1,6 @@
 // Draws the messages that are on their way. Each is a button, with which the viewer can lose it or hold it back.
+import { placeLabels } from './flightlabels.js';
 import { $, make, setText } from './page/dom.js';
-import { overlap } from './page/labels.js';
 import { describeRPC, formatRPC } from './rpc.js';
 
 const GAP = 26, SMALL_GAP = 36; // the least distance between two messages, in units, which are smaller on a phone
@@ -60,32 +60,17 @@ export class InFlight {
       pen.line(Math.max(view.left, page.diagram.x(page.history.scale.position(sent))), from, x, y, style);
       pen.line(x, y, x + 18, to, { ...style, dash: [3, 5] });
       const button = this.buttons.get(id) ?? this.add(id);
-      Object.assign(button, { message, className: `message ${state}${routine ? ' routine' : ''}`, title: describe(message) });
+      Object.assign(button, { message, y, className: `message ${state}${routine ? ' routine' : ''}`, title: describe(message) });
       setText(button.firstChild, `${state === 'held' ? 'held back: ' : ''}${message.what} → ${message.to}`);
       button.dataset.sign = state === 'held' ? '‖' : to > from ? '↓' : '↑';
       Object.assign(button.style, { left: x * view.unit + 'px', top: y * view.unit + 'px' });
-      button.style.setProperty('--room', (x - view.left) * view.unit + 'px');
     });
     for (const [id, button] of this.buttons) {
       if (shown.some(({ message }) => message.id === id)) continue;
       button.remove();
       this.buttons.delete(id);
     }
-    this.placeLabels();
-  }
-
-  /** Leaves out each label that would cover another, or a node's name. Routine messages choose last, and get none on a phone. */
-  placeLabels() {
-    const { labels, view } = this.page.diagram, taken = [...labels.taken], origin = $('#diagram').getBoundingClientRect();
-    for (const button of [...this.buttons.values()].sort((a, b) => !!a.message.routine - !!b.message.routine)) {
-      const { x, y, width, height } = button.firstChild.getBoundingClientRect();
-      const left = (x - origin.x) / view.unit, top = (y - origin.y) / view.unit;
-      const box = { left, top, right: left + width / view.unit, bottom: top + height / view.unit };
-      const isWanted = !view.small || !button.message.routine;
-      const isFree = isWanted && left >= view.left && !taken.some(other => overlap(box, other));
-      button.classList.toggle('bare', !isFree);
-      if (isFree) taken.push(box);
-    }
+    placeLabels([...this.buttons.values()], page.diagram);
   }
 
   add(id) {
