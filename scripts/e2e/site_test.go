@@ -371,7 +371,11 @@ func testLessonOnPhone(p *tab) {
 	evaluate[bool](p, `!(document.querySelector('#session').value = document.querySelector('#exercise details pre').textContent)`)
 	p.click("Check my session")
 	p.awaitText("#show .outcome", "Your session solves the exercise.")
-	p.await("the picture shows gary's stale list", `observer.node('gary').vehicles.length === 1 && !observer.node('larry').vehicles.length`)
+	const isStale = `observer.node('gary').vehicles.length === 1 && !observer.node('larry').vehicles.length`
+	p.await("the picture shows gary's stale list", isStale)
+	p.click("Pause")
+	p.await("a pause keeps the stale list", `document.querySelector('#pause').textContent === 'Play' && `+isStale)
+	p.click("Play")
 	p.await("the next lesson is on offer", `document.querySelector('#show a[href="lesson-2.html"]').checkVisibility()`)
 	p.wantClean()
 	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => history.back())`) })

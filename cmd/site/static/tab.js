@@ -72,7 +72,7 @@ class TabPage extends Page {
     this.isStopped = isStopped;
     this.isStepping = false;
     this.stream.setSpeed(isStopped || this.isFrozen ? 0 : this.speed, true);
-    this.goLive();
+    if (!this.show.isAtMoment) this.goLive();
   }
 
   /** Sets the speed to a value of the list on the page. */
@@ -88,6 +88,7 @@ class TabPage extends Page {
 
   stepToMessage() {
     this.pause(true);
+    this.goLive();
     this.isStepping = true;
     this.stream.step();
   }

@@ -68,8 +68,7 @@ func (t *Tab) showResult(failure error) {
 		default:
 			s.Outcome = "Your session solves the exercise."
 			if s.Moment != "" {
-				s.Text = "<p>The picture stops at the end of your session. The check then healed the network; " +
-					"“Live” shows the result.</p>"
+				s.Text = "<p>After your session, the check healed the network. “Live” shows the result of that.</p>"
 			}
 		}
 	})

@@ -82,7 +82,6 @@ export class Page {
 
   /** Fills the history anew, after the viewer has chosen a subject. The page stays at the same time. */
   redraw() {
-    this.show.leaveMoment();
     const { history } = this, time = history.scale.time(this.position);
     history.clear();
     for (const event of this.events) this.record(event);

@@ -51,7 +51,7 @@ export class Show {
   /** Takes an event, which can have a slide. */
   hear({ slide, at }) {
     if (!slide) return;
-    this.leaveMoment();
+    if (this.isAtMoment) this.page.goLive();
     this.slides.push({ ...slide, at });
     if (this.slides.length > MOST_SLIDES) this.slides.shift();
   }
@@ -60,14 +60,22 @@ export class Show {
   get slide() {
     const { history, mode, position } = this.page, { slides, earlier } = this;
     if (mode === 'live') return slides.at(-1);
-    if (earlier?.position === position && slides.includes(earlier.slide)) return earlier.slide; // slides can share a position
+    if (slides.includes(earlier?.slide) && this.belongsToEarlier(position)) return earlier.slide;
     return slides.findLast(slide => history.scale.position(slide.at) <= position) ?? slides[0];
   }
 
-  /** Whether the picture has stopped at the moment that the latest slide explains. */
+  /** Slides can share a position. And a slide about a past moment stays while the viewer steps through the events around it. */
+  belongsToEarlier(position) {
+    const { slides, earlier: { slide } } = this, { scale } = this.page.history;
+    if (!slide.moment) return position === this.earlier.position;
+    const first = slides.find(other => other.part === slide.part), next = slides[slides.indexOf(slide) + 1];
+    return position >= Math.min(scale.position(first.at), this.earlier.position) && (!next || position <= scale.position(next.at));
+  }
+
+  /** Whether the picture is in the past because the latest slide explains a moment there. */
   get isAtMoment() {
-    const { page, earlier } = this;
-    return page.mode === 'still' && earlier?.position === page.position && earlier.slide === this.slides.at(-1);
+    const latest = this.slides.at(-1);
+    return this.page.mode !== 'live' && !!latest?.moment && this.earlier?.slide === latest && this.slide === latest;
   }
 
   get isLive() { return this.page.mode === 'live' || this.isAtMoment; }
@@ -82,9 +90,6 @@ export class Show {
     this.rewound = slide;
     this.goBackTo(slide);
   }
-
-  /** Returns from the latest slide's moment to the present, until stopAtMoment finds a moment again. */
-  leaveMoment() { if (this.isAtMoment) this.goToLatest(); }
 
   /** Reports whether a line typed at a node is the step that Next would play. The page must be live. */
   awaits(node, line) { return !!this.slide && this.canPlay && !this.isAsking && isSameStep(this.slide, node, line); }
@@ -120,6 +125,7 @@ export class Show {
     else if (slide) this.goBackTo(slide);
   }
 
+  /** Returns to the present, from where stopAtMoment may go back again. */
   goToLatest() {
     this.rewound = null;
     this.page.goLive();

@@ -61,6 +61,10 @@ test('slides: the picture stops at the moment that a slide explains', async () =
   show({ text: 'Won', moment: 'election' });
   equal(state(), ['Won', elected], 'the slide and its picture');
 
+  page.step(1);
+  settle();
+  equal([state()[0], page.position > elected], ['Won', true], 'the slide, and whether the picture has moved, after the right arrow');
+
   page.goLive();
   settle();
   equal(state(), ['Won', 'live'], 'the page after a click on Live');
