@@ -197,7 +197,7 @@ var raftMessages = map[string]contents{
 	"MsgVoteResp":      {What: "a vote"},
 	"MsgProp":          {What: "a proposed log entry"},
 	"MsgApp":           {What: "log entries"},
-	"MsgAppResp":       {What: "an acknowledgement"},
+	"MsgAppResp":       {What: "a confirmation"},
 	"MsgReadIndex":     {What: "a request for the commit index"},
 	"MsgReadIndexResp": {What: "the index of the last committed entry"},
 	"MsgHeartbeat":     {What: "a heartbeat", IsRoutine: true},
