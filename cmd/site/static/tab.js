@@ -72,7 +72,8 @@ class TabPage extends Page {
     this.isStopped = isStopped;
     this.isStepping = false;
     this.stream.setSpeed(isStopped || this.isFrozen ? 0 : this.speed, true);
-    if (!this.show.isAtMoment) this.goLive();
+    const { isAtMoment, earlier } = this.show;
+    if (!isAtMoment || earlier.position !== this.position) this.goLive(); // a slide's own moment stays in view
   }
 
   /** Sets the speed to a value of the list on the page. */
