@@ -67,6 +67,8 @@ func takePictures(t *testing.T) {
 		evaluate[any](p, fmt.Sprintf("parking.prompt.run(%q, %q)", x.node, x.line))
 		p.await(x.node+"> "+x.line, x.seen)
 	}
+	evaluate[any](p, "parking.zoom = 1.5")
+	p.await("the last lost message is in view", "parking.position - parking.history.drops.at(-1).x > 45")
 	// The page stands still, so that both pictures show the same moment.
 	evaluate[any](p, "now = Date.now(), Date.now = () => now, parking.add = parking.frame = () => 0")
 	shots := make(map[string][]byte)
