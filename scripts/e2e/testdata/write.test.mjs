@@ -70,7 +70,7 @@ test('no number of tombstones is enough', () => {
 
 test('a broken law comes with its proof', () => {
   assert.equal(attack(TASKS.count, WRONG.count['the sum'][0]).proof,
-    'If `a` is larry’s state after step 1, then `read(a)` returns `1`, but `read(merge(a, a))` returns `2`.');
+    'If `a` is larry’s state after step 1, then reading `a` gives `1`, but reading `merge(a, a)` gives `2`.');
 });
 
 test('neither the time nor messages to the console change a verdict', t => {

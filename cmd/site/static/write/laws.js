@@ -37,7 +37,7 @@ export function findBrokenLaw(replicas, states) {
   /** @type {(left: string, x: string, right: string, y: string) => string | false} */
   const differ = (left, x, right, y) => {
     const [got, other] = [x, y].map(json => JSON.stringify(replicas.read(parse(json))));
-    return got !== other && `\`read(${left})\` returns \`${got}\`, but \`read(${right})\` returns \`${other}\``;
+    return got !== other && `reading \`${left}\` gives \`${got}\`, but reading \`${right}\` gives \`${other}\``;
   };
   const doubles = (/** @type {string} */ a) => {
     const sizes = [a.length];

@@ -93,5 +93,7 @@ export class Controls {
 /** Returns what a viewer must know about a check: nothing if the nodes have kept the promise, or what they did instead. */
 function reasonOf({ level, text }) {
   if (level === 'kept') return '';
-  return level === 'allowed' ? text.split(/[,;] /)[0] : text;
+  if (level !== 'allowed') return text;
+  const [first] = text.split(/[,;] (?!\d)/);
+  return text.includes(', and ') ? first.split(' after ')[0] : first; // the first of several causes would seem to be the only one
 }

@@ -85,3 +85,16 @@ test('slides: the picture stops at the moment that a slide explains', async () =
   settle();
   equal(state(), ['Why', elected], 'the page after Back');
 });
+
+test("slides: a verdict's tile shortens its reason without making it false", () => {
+  for (const [text, want] of [
+    ['gate 1 ran on no node for 3 s after larry died', 'gate 1 ran on no node for 3 s after larry died'],
+    ['gate 1 ran on no node for 9 s after larry died, and during isolate harry', 'gate 1 ran on no node for 9 s'],
+    ['gates 1, 2 and 4 ran on two nodes for 5 s, during isolate gary', 'gates 1, 2 and 4 ran on two nodes for 5 s'],
+  ]) {
+    c.add({ kind: 'verdict', outcome: 'kept', checks: [{ name: 'gates', word: 'gap', level: 'allowed', text }] });
+    page.goLive();
+    settle();
+    equal($('#verdict').querySelector('small').textContent, want, `the tile for "${text}"`);
+  }
+});
