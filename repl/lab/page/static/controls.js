@@ -94,6 +94,6 @@ export class Controls {
 function reasonOf({ level, text }) {
   if (level === 'kept') return '';
   if (level !== 'allowed') return text;
-  const [first] = text.split(/[,;] (?!\d)/);
+  const [first] = text.split(/[,;] (?![\d-]+(?:,| and) )/); // but not within "gates 1, 2 and 4"
   return text.includes(', and ') ? first.split(' after ')[0] : first; // the first of several causes would seem to be the only one
 }

@@ -91,6 +91,7 @@ test("slides: a verdict's tile shortens its reason without making it false", () 
     ['gate 1 ran on no node for 3 s after larry died', 'gate 1 ran on no node for 3 s after larry died'],
     ['gate 1 ran on no node for 9 s after larry died, and during isolate harry', 'gate 1 ran on no node for 9 s'],
     ['gates 1, 2 and 4 ran on two nodes for 5 s, during isolate gary', 'gates 1, 2 and 4 ran on two nodes for 5 s'],
+    ['different states: digest b210 3f04 on larry, 7123 fd33 on gary', 'different states: digest b210 3f04 on larry'],
   ]) {
     c.add({ kind: 'verdict', outcome: 'kept', checks: [{ name: 'gates', word: 'gap', level: 'allowed', text }] });
     page.goLive();
