@@ -5,6 +5,7 @@ import { overlap } from './page/labels.js';
 
 const TOP = 34; // units that the strip above the rows takes
 const STEP = 6; // units between two heights to try
+const SMALL_REACH = 75; // units by which a label may move on a phone, where free places are few and far away
 const BUTTON = 16; // units from the middle of a message to its label: see tab.css
 const MARK = 9; // the radius of a mark, in units
 
@@ -41,11 +42,12 @@ export function placeLabels(buttons, { labels, targets, view }) {
     label.style.setProperty('--room', (view.right - BUTTON - view.left) * view.unit + 'px');
     let boxAt = measure(button, view), y = isClear(boxAt(button.y), taken) ? button.y : undefined;
     if (y === undefined && rank(button) < 2) {
-      label.dataset.from = button.message.from + ': ';
+      label.dataset.from = `from ${button.message.from}: `;
       boxAt = measure(button, view);
       const others = buttons.filter(other => other !== button).map(other => around(view.right - BUTTON, other.y));
       const obstacles = [...taken, ...marks, ...others];
-      const free = heights.filter(height => boxAt(height).bottom < view.bottom && isClear(boxAt(height), obstacles));
+      const inReach = heights.filter(height => !view.small || Math.abs(height - button.y) <= SMALL_REACH);
+      const free = inReach.filter(height => boxAt(height).bottom < view.bottom && isClear(boxAt(height), obstacles));
       const [nearest] = free.toSorted((a, b) => Math.abs(a - button.y) - Math.abs(b - button.y));
       y = free.find(height => height === button.labelY) ?? nearest; // a label that has moved doesn't keep jumping
     }

@@ -73,7 +73,8 @@ class TabPage extends Page {
     this.isStepping = false;
     this.stream.setSpeed(isStopped || this.isFrozen ? 0 : this.speed, true);
     const { isAtMoment, earlier } = this.show;
-    if (!isAtMoment || earlier.position !== this.position) this.goLive(); // a slide's own moment stays in view
+    const stays = isAtMoment && (isStopped || earlier.position === this.position); // Play leaves all but the slide's own moment
+    if (!stays) this.goLive();
   }
 
   /** Sets the speed to a value of the list on the page. */
