@@ -81,6 +81,7 @@ func TestSite(t *testing.T) {
 	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })
 	t.Run("pause", func(t *testing.T) { testPauseKeepsHeadline(t, dir) })
 	t.Run("readable", func(t *testing.T) { testReadablePicture(t, dir) })
+	t.Run("overview", func(t *testing.T) { testOverviewOrder(t, dir) })
 	t.Run("typed step", func(t *testing.T) { testTypedStep(t, dir) })
 	t.Run("replays", func(t *testing.T) { testReplays(t, dir) })
 	t.Run("controls", func(t *testing.T) { testControls(t, dir) })

@@ -25,7 +25,8 @@ func testReadablePicture(t *testing.T, dir string) {
 	p = p.replace(browser, home+"?ledger=raft")
 	evaluate[any](p, `parking.pause(true)`)
 	evaluate[bool](p, `!parking.prompt.run('larry', 'isolate larry')`)
-	p.await("the cluster has the command", `parking.stream.state.inputs.length === 1`)
+	p.await("the buttons have unfolded, which moves Next message", `document.querySelector('#deck').checkVisibility() &&
+		document.querySelector('#last .ok')`)
 	p.stepUntil("a vote")
 	p.await("the vote has a label, which covers no other", `(label => {
 		const { labels, view: { unit } } = parking.diagram, origin = document.querySelector('#diagram').getBoundingClientRect();
@@ -35,6 +36,18 @@ func testReadablePicture(t *testing.T, dir string) {
 		const hasCaughtUp = parking.edge - parking.position < 1;
 		return hasCaughtUp && getComputedStyle(label).visibility === 'visible' && !labels.taken.some(covers);
 	})(document.querySelector('.message[title$="a vote"] span'))`)
+}
+
+// In lesson 10, harry starts last but has the top row. The overview below the diagram must use the same order.
+func testOverviewOrder(t *testing.T, dir string) {
+	server, _ := serveSite(t, dir, false)
+	p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-10.html")
+	p.playSlide()
+
+	p.await("the overview's top line begins after its bottom line", `(({ lines, height }) => {
+		const startOf = y => lines.getContext('2d').getImageData(0, y * lines.height / height, lines.width, 1).data.findIndex(Boolean);
+		return startOf(height - 7) >= 0 && startOf(7) > startOf(height - 7);
+	})(parking.overview)`)
 }
 
 // stepUntil skips from message to message until one with this description is in flight.

@@ -31,7 +31,7 @@ export class Overview {
     const c = this.context, { width, height } = this;
     this.start = this.history.scale.start;
     this.scale = width / Math.max(400, edge - this.start);
-    if (performance.now() > this.nextDrawing || theme !== this.theme) this.drawLines(edge, theme);
+    if (performance.now() > this.nextDrawing || theme !== this.theme) this.drawLines(edge, theme, area.rows);
     const box = (left, right, colour) => {
       c.fillStyle = colour;
       c.beginPath();
@@ -51,11 +51,13 @@ export class Overview {
     this.canvas.setAttribute('aria-valuetext', new Date(time).toLocaleTimeString());
   }
 
-  drawLines(edge, theme) {
+  /** Draws the nodes in the order of the diagram's rows, followed by any that have no row at this moment. */
+  drawLines(edge, theme, rows) {
     const began = performance.now();
     this.theme = theme;
     const c = this.linesContext, { scale, height } = this;
-    const nodes = this.history.names.map(name => this.history.node(name)), gap = (height - 14) / Math.max(1, nodes.length - 1);
+    const names = [...new Set([...rows.flatMap(row => row.members), ...this.history.names])];
+    const nodes = names.map(name => this.history.node(name)), gap = (height - 14) / Math.max(1, nodes.length - 1);
     c.clearRect(0, 0, this.width, height);
     const x = position => (position - this.start) * scale, pen = new Pen(c, theme), top = row => 5.5 + row * gap, thickness = Math.min(3, gap * .6);
     for (const fault of this.history.allFaults) {
