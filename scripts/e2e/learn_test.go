@@ -248,7 +248,7 @@ func TestExerciseWithoutSource(t *testing.T) {
 
 	for _, l := range session.Lessons() {
 		bug := exercise.Of(l.Number).Bug
-		if strings.HasPrefix(l.Task, "\nThis exercise needs Go and a clone") != (bug != "") || !strings.Contains(l.Task, bug) {
+		if strings.HasPrefix(l.Task, "\nThe full check needs Go and a clone") != (bug != "") || !strings.Contains(l.Task, bug) {
 			t.Errorf("%s: the exercise has the bug %q, and its text is\n%s", l.File, bug, l.Task)
 		}
 	}
