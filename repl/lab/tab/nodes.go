@@ -1,6 +1,7 @@
 package tab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -123,7 +124,22 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 			"--ledger KIND, --data DIR, --push LANE, --profile PROFILE, --spaces N, --gates N, --ack N and --no-faults",
 			flags)
 	}
-	return data, nil
+	return data, checkSettings(cfg)
+}
+
+// checkSettings rejects what node.New would, but in the command line's words instead of by Config field.
+func checkSettings(cfg *node.Config) error {
+	_, pushErr := node.ParsePush(string(cfg.Push))
+	_, profileErr := node.ParseProfile(string(cfg.Profile))
+	return cmp.Or(
+		node.CheckLedger(cmp.Or(cfg.Ledger, node.Ledger)),
+		pushErr,
+		profileErr,
+		lot.CheckName("name", cfg.Name),
+		node.CheckAck(cfg.Ack),
+		lot.CheckGates(cfg.Gates.Value),
+		lot.CheckSpaces(cfg.Spaces.Value),
+	)
 }
 
 // launch starts a node without waiting for it to be ready. A restarted node keeps its address. A new one is refused if
