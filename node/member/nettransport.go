@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,7 @@ type netTransport struct {
 }
 
 // Listen returns a [Transport] bound to the given UDP and TCP port. If port is 0, it picks one that is free for both.
+// log may be nil. A Transport serves one node, and can't be reopened after Shutdown.
 func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 	udp, tcp, err := bind(ip, port)
 	// The kernel picks a free TCP port, but the same UDP port may be taken.
@@ -51,7 +53,7 @@ func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 		port:       tcp.Addr().(*net.TCPAddr).Port,
 		udp:        udp,
 		tcp:        tcp,
-		log:        log,
+		log:        cmp.Or(log, slog.New(slog.DiscardHandler)),
 		packets:    make(chan *Packet),
 		streams:    make(chan net.Conn),
 	}
@@ -156,7 +158,11 @@ func (t *netTransport) Shutdown() error {
 	return err
 }
 
-// FinalAdvertiseAddr ignores its arguments and always returns the address that Listen chose.
+// FinalAdvertiseAddr ignores its arguments and always returns the address that Listen chose. After Shutdown it also
+// returns an error. Every node asks for its address first, so this stops the reuse of a transport even inside a wrapper.
 func (t *netTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	if t.ctx.Err() != nil {
+		return t.advertised, t.port, fmt.Errorf("%w; a transport serves only one node, so call member.Listen again", net.ErrClosed)
+	}
 	return t.advertised, t.port, nil
 }
