@@ -2,13 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"time"
 
-	"parking/lot"
 	"parking/node/consensus"
 	"parking/node/cookie"
 	"parking/node/cookie/rotation"
@@ -17,6 +15,7 @@ import (
 	"parking/node/core/join"
 	"parking/node/core/replica"
 	"parking/node/disk"
+	"parking/node/internal/corehook"
 	"parking/node/internal/private"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
@@ -29,27 +28,29 @@ const (
 	RaftLedger = consensus.Name
 )
 
-// [Node.Run] returns these errors when a new attempt may succeed: under another name after a NameTakenError, or with
-// the same configuration after an UnreachableError.
+// [Node.Run] returns these errors when a new attempt may succeed: under another name after a NameTakenError, or once
+// the other node is up after an UnreachableError. The failed node has shut down its network, so each attempt needs a
+// new [Config.Network] and another call to [New].
 type (
 	NameTakenError   = join.NameTakenError
 	UnreachableError = join.UnreachableError
 )
 
-// A Config configures a node. Start from [DefaultConfig]. See repl/host/host.go for how parking fills it in.
+// A Config configures a node. Start from [DefaultConfig], and set Name, Keys and Network. Every node but the first also
+// needs Join. See repl/host/host.go for how parking fills in the rest.
 type Config struct {
 	Name    string       // unique in the cluster
 	Cluster string       // nodes of other clusters are rejected
-	Keys    *cookie.Keys // derived from the cookie, the cluster's shared secret
+	Keys    *cookie.Keys // from [cookie.Derive] and the cluster's shared secret; nodes may share one value
 
-	Network   member.Transport // [New] takes ownership of it
+	Network   member.Transport // usually from [member.Listen]; it serves one node, which shuts it down
 	Directory Directory        // if non-nil, discovers other nodes on this host
 	Apart     bool             // don't join the nodes in Directory
 	Vault     CookieStore      // saves a rotated cookie for the next start; if nil, the caller must save it
-	History   history.Archive  // stores the histories of this host's nodes; if nil, none is recorded
-	Data      disk.FS          // persists the lot, usually in a [disk.Dir]; if nil, it is kept only in memory
+	History   history.Archive  // needed for [Node.Verdict]; nodes in one process can share a [history.Memory]
+	Data      disk.FS          // if non-nil, persists the lot; use [disk.OpenDir], and close it after Done
 	Join      []string         // HOST:PORT addresses of nodes to join
-	MustJoin  bool             // make Run fail if a node in Join is unreachable
+	MustJoin  bool             // make Run fail if a node in Join is unreachable, rather than start alone
 	Lookup    join.Lookup      // resolves host names in Join; if nil, the system's resolver is used
 	Seeds     Seeds            // if non-nil, supplies more nodes to join
 
@@ -69,22 +70,19 @@ type Config struct {
 	Die      func()        // exits the process without leaving the cluster; must not return
 	KeyLog   io.Writer     // optional [crypto/tls.Config.KeyLogWriter] for outgoing connections that are subject to faults
 	Now      func() time.Time
-	Rand     *rand.Rand // [New] takes ownership of it
 	Log      *slog.Logger
+
+	// Rand is the node's source of randomness, and [New] takes ownership of it. Leave it nil, for a fresh random seed,
+	// unless you need to replay a simulation. Never start a node twice with the same name and seed: it would repeat
+	// its change IDs, and the lot would split for good.
+	Rand *rand.Rand
 
 	sizes private.Sizes
 }
 
 // CheckLedger returns an error unless name is a valid [Config.Ledger].
 func CheckLedger(name string) error {
-	return checkName("ledger", name, replica.DefaultLedger, consensus.Name)
-}
-
-func checkName[S ~string](what string, name, valid, other S) error {
-	if name == valid || name == other {
-		return nil
-	}
-	return lot.Refuse(lot.Usage, "unknown %s %.40q: expected %s or %s", what, name, valid, other)
+	return corehook.CheckChoice("ledger", name, replica.DefaultLedger, consensus.Name)
 }
 
 // Aliases for types that appear in [Config].
@@ -105,12 +103,12 @@ const (
 
 // ParsePush returns the Push with that name, or an error that lists the valid names.
 func ParsePush(s string) (Push, error) {
-	return Push(s), checkName("push lane", Push(s), Gossip, Fanout)
+	return Push(s), corehook.CheckChoice("push lane", Push(s), Gossip, Fanout)
 }
 
 // ParseProfile returns the Profile with that name, or an error that lists the valid names.
 func ParseProfile(s string) (Profile, error) {
-	return Profile(s), checkName("profile", Profile(s), Laptop, LAN)
+	return Profile(s), corehook.CheckChoice("profile", Profile(s), Laptop, LAN)
 }
 
 // MaxAck is the maximum number of acknowledgements that a write can wait for.
@@ -123,8 +121,10 @@ func CheckAck(n int) error { return replica.CheckAcks(n) }
 // [Config.Ack].
 func WithAck(ctx context.Context, others int) context.Context { return core.WithAck(ctx, others) }
 
-// DefaultConfig returns the default configuration. The caller must still set Name, Keys, Network and Rand. The default
-// Die panics.
+// DefaultConfig returns the default configuration. The caller must still set Name, Keys and Network.
+//
+// The default Die panics, so "kill-node" at any member of the cluster would crash your program. To prevent that, set Die
+// or NoFaults.
 func DefaultConfig() Config {
 	c := core.DefaultConfig()
 	return Config{
@@ -135,9 +135,11 @@ func DefaultConfig() Config {
 		Push:    c.Push,
 		Profile: c.Profile,
 		Pull:    c.Pull,
-		Die:     func() { panic("node: nobody said how to die") },
-		Now:     c.Now,
-		Log:     c.Log,
+		Die: func() {
+			panic("node: killed by kill-node or Kill; set Config.Die to handle that, or Config.NoFaults to refuse it")
+		},
+		Now: c.Now,
+		Log: c.Log,
 	}
 }
 
@@ -168,13 +170,16 @@ func (c *Config) coreConfig() core.Config {
 	return coreCfg
 }
 
+// validate also checks the fields that belong to the core, so that one error lists every problem, and so that an invalid
+// configuration never touches Data.
 func (c *Config) validate() error {
-	if c.Die == nil || c.Rand == nil || c.Now == nil {
-		return errors.New("randomness, a clock and a way to die are needed")
-	}
-	return errors.Join(
-		CheckLedger(c.Ledger), checkName("push lane", c.Push, Gossip, Fanout), checkName("profile", c.Profile, Laptop, LAN),
-	)
+	const useDefault = "start from DefaultConfig"
+	p := corehook.CheckConfig(new(c.coreConfig()))
+	p.Require("Push", c.Push != "", useDefault)
+	p.Require("Profile", c.Profile != "", useDefault)
+	p.Require("Die", c.Die != nil, useDefault)
+	p.Check("Ledger", CheckLedger(c.Ledger))
+	return p.Err
 }
 
 func (c *Config) closeNetwork() {

@@ -1,12 +1,3 @@
-// Package node assembles a complete parking node. It takes a cluster member from package [core] and adds what is needed
-// to operate and study a cluster: Raft, persistence, cookie rotation, fault injection, histories and their verdicts,
-// tracing, and the live page's event stream.
-//
-// [New] starts nothing, and [Node.Run] runs the node until its context is done. The caller supplies the network, the
-// directory and the random source, so the same code runs on a real network and, in tests, on a simulated one in virtual
-// time.
-//
-// Start with node.go, then read wiring.go to see how the parts are connected.
 package node
 
 import (
@@ -20,6 +11,7 @@ import (
 	"parking/node/core"
 	"parking/node/discover/dns"
 	"parking/node/event/news"
+	"parking/node/internal/corehook"
 	"parking/node/lab/audit"
 	"parking/node/lab/fault"
 	"parking/node/lab/inspect"
@@ -28,6 +20,8 @@ import (
 
 // A Node is one member of a cluster. Its methods are safe for concurrent use. Those that change state or contact other
 // nodes block until the node is ready.
+//
+// Many of its methods are promoted from embedded types, so "go doc" doesn't list them here. The package comment does.
 type Node struct {
 	*core.Node
 	*faults
@@ -52,12 +46,18 @@ type (
 	inspector = inspect.Inspector
 )
 
-// New builds a node without starting it; see [Node.Run]. If cfg.Data is set, New recovers the lot from it. It takes
-// ownership of cfg.Network even if it returns an error.
+// New builds a node without starting it; see [Node.Run]. If cfg.Data is set, New recovers the lot from it. If cfg is
+// invalid, the error lists the fields to correct.
+//
+// New takes ownership of cfg.Network even if it returns an error, and refuses one that has been shut down. To release
+// a node that you no longer want to start, call Run with a cancelled context.
 func New(cfg Config) (*Node, error) {
 	cfg.Ledger = cmp.Or(cfg.Ledger, Ledger)
 	if cfg.Lookup == nil {
 		cfg.Lookup = dns.Lookup
+	}
+	if cfg.Rand == nil {
+		cfg.Rand = corehook.FreshRand()
 	}
 	if err := cfg.validate(); err != nil {
 		cfg.closeNetwork()
@@ -80,9 +80,19 @@ func New(cfg Config) (*Node, error) {
 }
 
 // Run joins the cluster and serves until ctx is done. It then hands over its gates and leaves, which takes a few
-// seconds at most. Run waits for all its goroutines, except one that is stuck in an fsync. If the node can't start, the
-// error is one line that tells the user why and what to do.
+// seconds at most, and syncs the journal. Run waits for all its goroutines, except one that is stuck in an fsync, and
+// closes [core.Node.Done] last.
+//
+// Run returns nil after a clean stop, even if ctx ended before the node was ready. If the node can't start, the error
+// is one line that tells the user why and what to do.
+//
+// A node runs only once. A second call returns an error and doesn't affect the first.
 func (n *Node) Run(ctx context.Context) error {
+	runCore, finish, err := corehook.ClaimRun(n.Node)
+	if err != nil {
+		return err
+	}
+	defer finish() // closes Done, so it must come last, and nothing below may wait for Done
 	defer n.feed.Close()
 	n.auditor.OpenHistory(n.Bus)
 	defer n.auditor.Close()
@@ -100,12 +110,13 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.reporter.run(work) })
 	running.Go(func() { n.faults.Run(leaving) })
 	if n.storage != nil {
-		return n.runWithJournal(ctx)
+		return n.runWithJournal(ctx, runCore)
 	}
-	return n.Node.Run(ctx)
+	return runCore(ctx)
 }
 
-// Err returns the error that stopped the node or is stopping it, or nil if there is none.
+// Err returns the error that stopped the node or is stopping it, or nil if there is none. Once [core.Node.Done] is
+// closed, that is the result of [Node.Run], including a failure of the journal's last sync.
 func (n *Node) Err() error {
 	if n.storage != nil {
 		return cmp.Or(n.storage.journal.Err(), n.Life.Err())

@@ -91,7 +91,7 @@ func (n *Node) durableMembers() (members []cluster.Member) {
 }
 
 // runWithJournal runs the core until ctx is done or the journal fails, and then closes the journal.
-func (n *Node) runWithJournal(ctx context.Context) error {
+func (n *Node) runWithJournal(ctx context.Context, runCore func(context.Context) error) error {
 	journal := n.storage.journal
 	if n.storage.crdt != nil {
 		n.storage.crdt.Start()
@@ -116,7 +116,7 @@ func (n *Node) runWithJournal(ctx context.Context) error {
 		leave()
 		journal.Hurry()
 	})
-	err := n.Node.Run(ctx)
+	err := runCore(ctx)
 	closeErr := journal.Close()
 	return cmp.Or(closeErr, err)
 }

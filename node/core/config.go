@@ -3,7 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -15,6 +15,7 @@ import (
 	"parking/node/core/join"
 	"parking/node/core/peer"
 	"parking/node/core/replica"
+	"parking/node/internal/corehook"
 	"parking/node/member"
 )
 
@@ -24,7 +25,7 @@ type Config struct {
 	Cluster string           // nodes with a different cluster name are rejected
 	Keys    *credential.Keys // derived from the cookie, which all members share
 
-	Network member.Transport // New takes ownership of it
+	Network member.Transport // usually from [member.Listen]; it serves one node, which shuts it down
 	join.Options
 
 	Gates  Setting // initial number of gates, used only by a new lot
@@ -37,8 +38,12 @@ type Config struct {
 	Gossip  time.Duration  // gossip interval; 0 means the Profile's default
 	Pull    time.Duration  // mean anti-entropy interval when idle
 	Now     func() time.Time
-	Rand    *rand.Rand // New takes ownership of it
 	Log     *slog.Logger
+
+	// Rand is the node's source of randomness, and New takes ownership of it. Leave it nil, for a fresh random seed,
+	// unless you need to replay a simulation. Never start a node twice with the same name and seed: it would repeat
+	// its change IDs, and the lot would split for good.
+	Rand *rand.Rand
 
 	Extensions
 }
@@ -78,7 +83,7 @@ type Setting struct {
 	Given bool // Value was chosen explicitly rather than defaulted
 }
 
-// DefaultConfig returns the default configuration. The caller must still set Name, Keys, Network and Rand.
+// DefaultConfig returns the default configuration. The caller must still set Name, Keys and Network.
 func DefaultConfig() Config {
 	return Config{
 		Cluster: "parking",
@@ -95,17 +100,31 @@ func DefaultConfig() Config {
 	}
 }
 
-func (c *Config) validate() error {
-	if err := cmp.Or(lot.CheckName("name", c.Name), lot.CheckName("cluster", c.Cluster)); err != nil {
-		return err
+func (c *Config) check() (p corehook.Problems) {
+	const useDefault = "start from DefaultConfig"
+	p.Check("Name", lot.CheckName("name", c.Name))
+	p.Check("Cluster", lot.CheckName("cluster", c.Cluster))
+	p.Require("Keys", c.Keys != nil, "use cookie.Derive")
+	p.Require("Network", c.Network != nil, "use member.Listen")
+	p.Require("Lookup", c.Lookup != nil, useDefault)
+	p.Require("Now", c.Now != nil, useDefault)
+	p.Require("Log", c.Log != nil, useDefault)
+	p.Require("Pull", c.Pull != 0, useDefault)
+	p.Check("Pull", checkInterval(c.Pull))
+	p.Check("Gossip", checkInterval(c.Gossip))
+	p.Check("Push", corehook.CheckChoice("push lane", cmp.Or(c.Push, Gossip), Gossip, Fanout))
+	p.Check("Profile", corehook.CheckChoice("profile", cmp.Or(c.Profile, member.Laptop), member.Laptop, member.LAN))
+	p.Check("Ack", replica.CheckAcks(c.Ack))
+	p.Check("Gates", lot.CheckGates(c.Gates.Value))
+	p.Check("Spaces", lot.CheckSpaces(c.Spaces.Value))
+	return p
+}
+
+func checkInterval(d time.Duration) error {
+	if d < 0 {
+		return fmt.Errorf("invalid interval %v: it can't be negative", d)
 	}
-	switch {
-	case c.Keys == nil, c.Network == nil, c.Rand == nil, c.Log == nil, c.Now == nil, c.Lookup == nil:
-		return errors.New("keys, network, randomness, log, clock and look-ups are needed")
-	case c.Gossip < 0 || c.Pull <= 0:
-		return errors.New("the intervals must be positive")
-	}
-	return errors.Join(replica.CheckAcks(c.Ack), lot.CheckGates(c.Gates.Value), lot.CheckSpaces(c.Spaces.Value))
+	return nil
 }
 
 // Settings returns the settings to bootstrap a new lot with.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"fmt"
 	mathrand "math/rand/v2"
 	"net/http"
 	"net/netip"
@@ -25,6 +26,7 @@ import (
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/event"
+	"parking/node/internal/corehook"
 	"parking/node/member"
 )
 
@@ -38,10 +40,14 @@ type Node struct {
 	Parts
 	handlers    peer.Handlers // serve requests from peers; read-only once Run starts
 	hasLostName atomic.Bool   // lost a name conflict and is exiting, so new writes would be lost
+	hasRun      atomic.Bool
+	done        chan struct{} // see Done; closed later than Life.Done if this is the core of a node.Node
 }
 
-// Parts holds a node's components, so that other packages can observe the node, call its peers or extend it. [New] sets
-// every field except Agent, and none is reassigned afterwards.
+// Parts holds a node's components, so that parking's other packages can observe the node, call its peers or extend it.
+// It is wiring, and remains in the public API only for compatibility. Programs should use the methods of [Node].
+//
+// [New] sets every field except Agent, and none is reassigned afterwards.
 type Parts struct {
 	Self        lot.Host
 	Bus         *event.Bus // carries all of the node's events
@@ -58,9 +64,13 @@ type Parts struct {
 	Agent       *member.Agent         // Serf; nil until Run starts it
 }
 
-// New builds a node without starting it; see [Node.Run]. It takes ownership of cfg.Network even if it fails.
+// New builds a node without starting it; see [Node.Run]. If cfg is invalid, the error lists the fields to correct. New
+// takes ownership of cfg.Network even if it fails, and refuses one that has been shut down.
 func New(cfg Config) (*Node, error) {
-	if err := cfg.validate(); err != nil {
+	if cfg.Rand == nil {
+		cfg.Rand = corehook.FreshRand()
+	}
+	if err := cfg.check().Err; err != nil {
 		if cfg.Network != nil {
 			_ = cfg.Network.Shutdown()
 		}
@@ -71,18 +81,21 @@ func New(cfg Config) (*Node, error) {
 	n.Bus = event.NewBus(n.Self)
 	n.Life = lifecycle.New(cfg.Name)
 	n.View = cluster.NewView(n.Self, n.Bus)
+	n.done = make(chan struct{})
 	network := cfg.Network
 	if cfg.WrapNetwork != nil {
 		network = cfg.WrapNetwork(network, n.View.NameAt)
 	}
 	var err error
 	n.Credentials, err = cfg.newCredentials(credential.Identity{Cluster: cfg.Cluster, Name: n.Self.Node, Incarnation: n.Self.Incarnation})
-	if err == nil {
-		n.Mux, err = member.NewMux(network)
-	}
 	if err != nil {
 		_ = network.Shutdown()
 		return nil, err
+	}
+	n.Mux, err = member.NewMux(network)
+	if err != nil {
+		_ = network.Shutdown()
+		return nil, fmt.Errorf("Config.Network: %w", err)
 	}
 	n.Links = cluster.NewLinks(n.Mux, n.Credentials, n.View, cfg.Log)
 	n.initLedger()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -58,8 +59,26 @@ func (n *Node) HandleProtocol(name string, f func(*tls.Conn)) { n.handlers.Proto
 // Run joins the cluster and serves until ctx is done. It then hands over its gates and leaves, which takes at most a
 // few seconds, and returns once all its goroutines have exited.
 //
-// If the node can't start, or later loses its name to another node, Run returns a one-line error meant for the user.
-func (n *Node) Run(ctx context.Context) (err error) {
+// If the node can't start, or later loses its name to another node, Run returns a one-line error meant for the user. A
+// node runs only once, so a second call returns an error.
+func (n *Node) Run(ctx context.Context) error {
+	run, finish, err := n.claimRun()
+	if err != nil {
+		return err
+	}
+	defer finish()
+	return run(ctx)
+}
+
+// claimRun implements [corehook.ClaimRun].
+func (n *Node) claimRun() (run func(context.Context) error, finish func(), err error) {
+	if n.hasRun.Swap(true) {
+		return nil, nil, fmt.Errorf("%s can only be run once; to restart it, call New with a new Config.Network", n.Self.Node)
+	}
+	return n.run, func() { close(n.done) }, nil
+}
+
+func (n *Node) run(ctx context.Context) (err error) {
 	defer func() { n.Life.End(err) }()
 	n.Life.Enter(lifecycle.Joining, "joining")
 	key := n.cfg.Keys.Gossip()

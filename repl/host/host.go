@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"os"
@@ -160,7 +159,6 @@ func (h *Node) nodeConfig() node.Config {
 	cfg.Name = s.Name
 	cfg.Cluster = s.Cluster
 	cfg.Log = h.log
-	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 
 	cfg.Directory = h.directory
 	cfg.Join = s.Join

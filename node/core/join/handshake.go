@@ -53,7 +53,8 @@ type NameTakenError struct {
 // Unwrap returns the refusal.
 func (e *NameTakenError) Unwrap() error { return e.error }
 
-// An UnreachableError reports a failure to join a node in [Options.Join]. Retrying may succeed.
+// An UnreachableError reports a failure to join a node in [Options.Join]. A retry may succeed, but needs a new node
+// with a new network.
 type UnreachableError struct{ error }
 
 // Unwrap returns the cause.

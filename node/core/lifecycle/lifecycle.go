@@ -58,7 +58,7 @@ func (l *Lifecycle) Enter(p Phase, reason string) (changed bool) {
 // Solve clears a problem, if the node has it.
 func (l *Lifecycle) Solve(problem Phase) { l.Enter(problem, "") }
 
-// End records that the node's Run is returning err. It must be called at most once.
+// End records that the core has stopped with err. It must be called at most once.
 func (l *Lifecycle) End(err error) {
 	l.Enter(Ended, "")
 	l.err = err
@@ -71,7 +71,7 @@ func (l *Lifecycle) Ready() <-chan struct{} { return l.ready }
 // IsReady reports whether the node has finished starting. It stays true if the node has a problem, leaves or stops.
 func (l *Lifecycle) IsReady() bool { return !l.Since(Ready).IsZero() }
 
-// Done returns a channel that is closed when the node has stopped.
+// Done returns a channel that is closed by [Lifecycle.End]. The node's own Done also waits for its journal.
 func (l *Lifecycle) Done() <-chan struct{} { return l.ended }
 
 // Err returns the error passed to [Lifecycle.End], or nil if the node hasn't stopped.

@@ -1,0 +1,12 @@
+package core
+
+import (
+	"context"
+
+	"parking/node/internal/corehook"
+)
+
+func init() {
+	corehook.ClaimRun = func(node any) (func(context.Context) error, func(), error) { return node.(*Node).claimRun() }
+	corehook.CheckConfig = func(config any) corehook.Problems { return config.(*Config).check() }
+}

@@ -1,0 +1,196 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/core"
+	"parking/node/disk"
+	"parking/node/event"
+	"parking/node/lab/simcluster"
+	"parking/node/member"
+)
+
+func newNode(t *testing.T, cfg node.Config) *node.Node {
+	t.Helper()
+	n, err := node.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+func TestDoneWaitsForLastSync(t *testing.T) {
+	errDisk := errors.New("the disk is on fire")
+	for name, syncErr := range map[string]error{"slow sync": nil, "failed sync": errDisk} {
+		t.Run(name, func(t *testing.T) {
+			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+				var isSlow, isSyncing atomic.Bool
+				cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
+				cfg.Data = &disk.Memory{BeforeSync: func() error {
+					if !isSlow.Load() {
+						return nil
+					}
+					isSyncing.Store(true)
+					defer isSyncing.Store(false)
+					time.Sleep(time.Second)
+					return syncErr
+				}}
+				larry := newNode(t, cfg)
+				stop, result := c.Launch(larry)
+				c.AwaitReady(larry)
+				time.Sleep(time.Minute) // virtual time; lets the startup syncs finish
+				// A record that arrives while the node leaves is left for the journal's very last sync.
+				larry.Events().End.Attach(func(event.End) {
+					isSlow.Store(true)
+					larry.Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
+				})
+
+				stop()
+				<-larry.Done()
+				wasSyncing, err := isSyncing.Load(), larry.Err()
+
+				if wasSyncing {
+					t.Error("Done closed during a sync, want it to wait")
+				}
+				if !errors.Is(err, syncErr) {
+					t.Errorf("after Done, Err returned %v, want %v", err, syncErr)
+				}
+				if want := <-result; !errors.Is(err, want) {
+					t.Errorf("after Done, Err returned %v, want the result of Run, %v", err, want)
+				}
+			})
+		})
+	}
+}
+
+// Err must be set by the time that a subscriber sees the end of its events, which comes before Done.
+func TestFailedStartEndsEventsAndClosesDone(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
+		cfg.Data = new(disk.Memory)
+		cfg.Join = []string{simcluster.IP + ":7002"}
+		cfg.MustJoin = true
+		larry := newNode(t, cfg)
+		subscription := larry.Subscribe()
+
+		c.Launch(larry)
+		for events, _ := subscription.Next(t.Context()); events != nil; {
+			events, _ = subscription.Next(t.Context())
+		}
+		err := larry.Err()
+		<-larry.Done()
+
+		if _, ok := errors.AsType[*node.UnreachableError](err); !ok {
+			t.Errorf("after the last event of a failed start, Err returned %v, want an UnreachableError", err)
+		}
+	})
+}
+
+// A runner is what node.Node and core.Node have in common.
+type runner interface {
+	Run(context.Context) error
+	Ready() <-chan struct{}
+	Done() <-chan struct{}
+}
+
+func TestSecondRunFails(t *testing.T) {
+	for name, build := range map[string]func(node.Config) (runner, error){
+		"node": func(cfg node.Config) (runner, error) { return node.New(cfg) },
+		"core": func(cfg node.Config) (runner, error) {
+			coreCfg := shortCoreConfig()
+			coreCfg.Network = cfg.Network
+			return core.New(coreCfg)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+				cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
+				cfg.Data = new(disk.Memory)
+				n, err := build(cfg)
+				if err != nil {
+					t.Fatal(err)
+				}
+				wantRefusal := func(when string) {
+					t.Helper()
+					if err := n.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "only be run once") {
+						t.Errorf("Run %s the first one returned %v, want a refusal", when, err)
+					}
+				}
+				ctx, stop := context.WithCancel(t.Context())
+				defer stop()
+				result := make(chan error, 1)
+				go func() { result <- n.Run(ctx) }()
+				<-n.Ready()
+
+				wantRefusal("during")
+				if isClosed(n.Done()) {
+					t.Error("a refused Run closed Done, want the node to keep running")
+				}
+				stop()
+				<-n.Done()
+				if err := <-result; err != nil {
+					t.Errorf("the first Run returned %v, want nil", err)
+				}
+				wantRefusal("after")
+			})
+		})
+	}
+}
+
+func TestNewRefusesUsedNetwork(t *testing.T) {
+	type wrapper struct{ member.Transport }
+	for name, wrap := range map[string]func(member.Transport) member.Transport{
+		"plain":   func(t member.Transport) member.Transport { return t },
+		"wrapped": func(t member.Transport) member.Transport { return wrapper{t} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			network, err := member.Listen(net.IPv4(127, 0, 0, 1), 0, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cfg := shortConfig()
+			cfg.Network = wrap(network)
+			ctx, stop := context.WithCancel(t.Context())
+			stop()
+			if err := newNode(t, cfg).Run(ctx); err != nil {
+				t.Fatalf("Run with a cancelled context returned %v, want nil", err)
+			}
+
+			_, err = node.New(cfg)
+
+			wantFields(t, err, "Network")
+			if !errors.Is(err, net.ErrClosed) {
+				t.Errorf("New with a used network returned %v, want net.ErrClosed", err)
+			}
+		})
+	}
+}
+
+func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
+	cfg := shortConfig()
+	cfg.Ledger = node.RaftLedger
+	larry := newNode(t, cfg)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	if err := larry.CatchUp(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("CatchUp before Run, with a cancelled context, returned %v, want context.Canceled", err)
+	}
+}
