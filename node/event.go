@@ -34,8 +34,12 @@ const (
 // A Subscription is a queue of a node's events. See [Node.Subscribe].
 type Subscription = news.Follower
 
-// Subscribe subscribes to future events, except those caused by this node's own user. It may be called before
-// [Node.Run].
+// Subscribe subscribes to future events, except those caused by this node's own user. That includes the writes
+// that your program makes at this node; to get those too, call Follow(true).
+//
+// Subscribe may be called before [Node.Run], but changes to the lot are reported only from Ready on. Read the events with
+// [news.Follower.Next], which returns nil once the queue is empty and the node has stopped or its context is done. A
+// slow reader never blocks the node: it misses events, and Next says how many.
 func (n *Node) Subscribe() *Subscription { return n.Follow(false) }
 
 // Follow is like [Node.Subscribe], but if own is true it includes the events caused by this node's user and buffers

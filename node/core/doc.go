@@ -1,5 +1,8 @@
-// Package core implements a member of a parking cluster. Start with core.go, where [Parts] lists a node's components
-// and [New] wires them together. [Node.Run] then starts their goroutines.
+// Package core implements a member of a parking cluster. To run nodes in your own program, use package node, whose
+// comment lists the methods to call. It embeds [Node] and adds Raft, persistence, faults and verdicts.
+//
+// To read the code, start with core.go, where [Parts] lists a node's components and [New] wires them together.
+// [Node.Run] then starts their goroutines.
 //
 // The two paths below show how the components cooperate. Each line runs in a different goroutine, and arrows are calls.
 //

@@ -61,6 +61,11 @@ func (s Selection) typed() news.FaultTyped {
 //   - apart: the healed links whose From still doesn't see To
 //
 // If Heal finds two processes with the same name, it still heals but also returns an error.
+//
+// To heal everything, pass Selection{All: true}. The replicas may still differ when Heal returns.
+//
+// Before the node is ready, Heal waits, and fails if ctx ends first. If ctx ends later, the heal still spreads in the
+// background. Don't call Heal after the node has stopped, since it can no longer do that.
 func (c *Controller) Heal(
 	ctx context.Context, which Selection,
 ) (healed []Link, unreached []string, apart []Link, err error) {

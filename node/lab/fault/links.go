@@ -62,8 +62,14 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 	return groups, nil
 }
 
-// Partition cuts every link between the sides that [Controller.Sides] derives from groups. Otherwise it is like
-// [Controller.Inject].
+// Partition cuts every link between the sides that [Controller.Sides] derives from groups. Each group lists the
+// node names on one side, and the members that aren't listed form another. command describes the fault to users, as in
+// "partition larry | gary". unreached lists the nodes that didn't respond; they apply the cut once they are reachable.
+//
+// The links are cut when Partition returns, but the nodes take a few seconds to see each other as failed.
+//
+// Before the node is ready, Partition waits, and fails if ctx ends first. If ctx ends later, the fault is still created
+// and spreads in the background. Don't call Partition after the node has stopped, since it can no longer do that.
 func (c *Controller) Partition(ctx context.Context, groups [][]string, command string) (unreached []string, err error) {
 	sides, err := c.Sides(ctx, groups)
 	if err != nil {
