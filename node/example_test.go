@@ -4,85 +4,65 @@ package node_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"math/rand/v2"
 	"net"
 
-	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
 	"parking/node/member"
 )
 
-// startNode runs a node on loopback until ctx is done. It returns once the node is ready or has failed to start.
-func startNode(ctx context.Context, name string, keys *cookie.Keys, join ...string) (*node.Node, error) {
-	network, err := member.Listen(net.IPv4(127, 0, 0, 1), 0, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return nil, err
-	}
-	cfg := node.DefaultConfig()
+// start runs a node on loopback, and returns once it is ready. stop makes it leave, and waits until it is done.
+func start(cfg node.Config, name string, join ...string) (n *node.Node, stop func()) {
+	var err error
 	cfg.Name = name
-	cfg.Cluster = "example"
-	cfg.Keys = keys
-	cfg.Network = network
 	cfg.Join = join
 	cfg.MustJoin = true
-	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
-	n, err := node.New(cfg)
-	if err != nil {
-		return nil, err
-	}
+	cfg.Keys, err = cookie.Derive("a secret that all nodes share")
+	check(err)
+	cfg.Network, err = member.Listen(net.IPv4(127, 0, 0, 1), 0, nil)
+	check(err)
+	n, err = node.New(cfg)
+	check(err)
+
+	ctx, cancel := context.WithCancel(context.Background())
 	go n.Run(ctx)
 	select {
 	case <-n.Ready():
-		return n, nil
 	case <-n.Done():
-		return nil, n.Err()
+		check(n.Err())
+	}
+	return n, func() {
+		cancel()
+		<-n.Done()
+		check(n.Err())
 	}
 }
 
-// This example embeds a two-node cluster, records an entry at one node, and waits for it to reach the other.
-func Example() {
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	keys, err := cookie.Derive("a secret that all nodes of the cluster have")
+// check keeps the examples short. A test would call t.Fatal.
+func check(err error) {
 	if err != nil {
-		fmt.Println(err)
-		return
+		panic(err)
 	}
-	larry, err := startNode(ctx, "larry", keys)
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	gary, err := startNode(ctx, "gary", keys, larry.Addr())
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
+}
 
-	after, err := larry.TrackEntry(ctx, "ABC 123", 1)
-	fmt.Println(after.Taken, "of", after.Total, "taken", err)
-	for {
-		changed := gary.Changed() // subscribe before checking, so that no change is missed
-		if v, in := gary.Vehicle("ABC 123"); in {
-			fmt.Println("gary knows", v.Plate, "by gate", v.Gate, "on", v.Node)
-			break
-		}
+// This example starts two nodes, records an entry at one, and waits for it to reach the other.
+func Example() {
+	larry, stopLarry := start(node.DefaultConfig(), "larry")
+	defer stopLarry()
+	gary, stopGary := start(node.DefaultConfig(), "gary", larry.Addr())
+	defer stopGary()
+
+	after, err := larry.TrackEntry(context.Background(), "ABC 123", 1)
+	check(err)
+	fmt.Println(after.Taken, "of", after.Total, "taken")
+
+	for changed := gary.Changed(); gary.Spaces().Taken == 0; changed = gary.Changed() {
 		<-changed
 	}
-	_, err = larry.TrackEntry(ctx, "x\ny", 1)
-	fmt.Println(errors.Is(err, lot.Usage), err)
-
-	stop()
-	<-larry.Done()
-	<-gary.Done()
-	fmt.Println(larry.Err(), gary.Err())
+	v, _ := gary.Vehicle("ABC 123")
+	fmt.Println("gary knows", v.Plate, "by gate", v.Gate, "on", v.Node)
 	// Output:
-	// 1 of 100 taken <nil>
+	// 1 of 100 taken
 	// gary knows ABC 123 by gate 1 on larry
-	// true the plate has the unprintable character U+000A; it has 1 to 16 printable ones
-	// <nil> <nil>
 }

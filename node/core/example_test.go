@@ -3,8 +3,6 @@ package core_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"math/rand/v2"
 	"net"
 
 	"parking/node/cookie"
@@ -18,8 +16,7 @@ func start(ctx context.Context, name string, keys *cookie.Keys, join ...string) 
 	cfg.Name = name
 	cfg.Keys = keys
 	cfg.Join = join
-	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
-	cfg.Network, _ = member.Listen(net.IPv4(127, 0, 0, 1), 0, slog.New(slog.DiscardHandler))
+	cfg.Network, _ = member.Listen(net.IPv4(127, 0, 0, 1), 0, nil)
 	n, _ := core.New(cfg)
 	go n.Run(ctx)
 	<-n.Ready()
