@@ -1,0 +1,90 @@
+package checks
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parking/node/lab/testkit"
+)
+
+// offline returns a shell command whose go tool uses only the module cache.
+func offline(dir, script string) *exec.Cmd {
+	c := exec.Command("sh", "-ec", script)
+	c.Dir = dir
+	c.Env = append(os.Environ(), "GOPROXY=off", "GONOSUMDB=*", "GOWORK=off")
+	return c
+}
+
+// The manual's steps for a Go program work in an empty directory, and so do the examples and "go doc" commands that it
+// leads to.
+func TestGoProgramInManual(t *testing.T) {
+	testkit.NeedsLong(t, "it compiles the node in a module of its own")
+	t.Parallel()
+	testkit.NeedsCommand(t, `the modules that "go mod tidy" downloads`, offline(repoRoot, "go mod tidy -diff"))
+	_, section, _ := strings.Cut(readRepoFile(t, "docs/upgrades.md"), "\n## Go programs\n")
+	dir := dirBesideClone(t)
+	run := func(script string) string {
+		t.Helper()
+		var stderr strings.Builder
+		c := offline(dir, script)
+		c.Stderr = &stderr
+		out, err := c.Output()
+		if err != nil {
+			t.Fatalf("running %q: %v, want success\n%s%s", script, err, out, &stderr)
+		}
+		return string(out)
+	}
+	save := func(name, text string) {
+		t.Helper()
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	var printed string
+	for _, block := range regexp.MustCompile("(?ms)^```(sh|go)\n(.*?)^```$").FindAllStringSubmatch(section, -1) {
+		if block[1] == "go" {
+			save("main.go", block[2])
+		} else {
+			printed += run(block[2])
+		}
+	}
+	if claim := "It prints `" + strings.TrimSpace(printed) + "`"; !strings.Contains(section, claim) {
+		t.Errorf("the manual's steps printed %q, want what the manual says", printed)
+	}
+
+	lookups := regexp.MustCompile(`go doc parking[\w/. ]+`).FindAllString(section+readRepoFile(t, "node/doc.go"), -1)
+	if len(lookups) < 3 {
+		t.Errorf(`found the "go doc" commands %q, want at least three`, lookups)
+	}
+	for _, command := range lookups {
+		run(command)
+	}
+
+	for _, path := range glob(t, repoRoot, "node/example*_test.go") {
+		save(filepath.Base(path), strings.Replace(readRepoFile(t, path), "package node_test", "package main_test", 1))
+	}
+	run("go vet .")
+}
+
+// dirBesideClone returns an empty directory from which ../parking leads to the repository.
+func dirBesideClone(t *testing.T) string {
+	t.Helper()
+	clone, err := filepath.Abs(repoRoot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	parent := t.TempDir()
+	if err := os.Symlink(clone, filepath.Join(parent, "parking")); err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(parent, "hello")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
