@@ -17,10 +17,8 @@ func Example_events() {
 	defer stopLarry()
 	subscription := larry.Subscribe()
 	defer subscription.Stop()
-
 	gary, stopGary := start(node.DefaultConfig(), "gary", larry.Addr())
-	check(gary.Enter(ctx, 1, "ABC 123")) // gate 1 runs on larry, which started first
-	stopGary()
+	defer stopGary()
 
 	for {
 		events, _ := subscription.Next(ctx)
@@ -31,8 +29,10 @@ func Example_events() {
 			switch e.Kind {
 			case node.NodeJoined:
 				fmt.Println(e.Node, "joined")
+				check(gary.Enter(ctx, 1, "ABC 123"))
 			case node.VehicleCame:
 				fmt.Println(e.Plate, "came in through gate", e.Gate)
+				stopGary()
 			case node.NodeLeft, node.NodeFailed:
 				fmt.Println(e.Node, "is gone")
 				return

@@ -23,6 +23,9 @@ func Example_partition() {
 	defer stopGary()
 	_, stopHarry := start(cfg, "harry", larry.Addr())
 	defer stopHarry()
+	for changed := larry.Changed(); len(larry.Members()) < 3; changed = larry.Changed() {
+		<-changed
+	}
 
 	_, err := larry.Partition(ctx, [][]string{{"larry"}, {"gary", "harry"}}, "partition larry | gary harry")
 	check(err)
