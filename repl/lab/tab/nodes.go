@@ -132,13 +132,9 @@ func checkSettings(cfg *node.Config) error {
 	_, pushErr := node.ParsePush(string(cfg.Push))
 	_, profileErr := node.ParseProfile(string(cfg.Profile))
 	return cmp.Or(
-		node.CheckLedger(cmp.Or(cfg.Ledger, node.Ledger)),
-		pushErr,
-		profileErr,
+		errors.Join(node.CheckLedger(cmp.Or(cfg.Ledger, node.Ledger)), pushErr, profileErr),
 		lot.CheckName("name", cfg.Name),
-		node.CheckAck(cfg.Ack),
-		lot.CheckGates(cfg.Gates.Value),
-		lot.CheckSpaces(cfg.Spaces.Value),
+		errors.Join(node.CheckAck(cfg.Ack), lot.CheckGates(cfg.Gates.Value), lot.CheckSpaces(cfg.Spaces.Value)),
 	)
 }
 
