@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 // partitioned from all its peers is still alive. Alive may be called before [Node.Run].
 func (n *Node) Alive(ctx context.Context) error {
 	select {
-	case <-n.Done():
+	case <-n.Life.Done():
 		return errors.New("has ended")
 	default:
 	}
@@ -49,6 +50,6 @@ func (c *livenessCheck) run(ctx context.Context, callParts func(begin func(part 
 	case <-answered:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("no answer from %v", c.pending.Load())
+		return fmt.Errorf("no answer from %v", cmp.Or(c.pending.Load(), any("the node")))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"parking/lot"
 	"parking/node/consensus"
 	"parking/node/cookie"
 	"parking/node/cookie/rotation"
@@ -30,7 +31,7 @@ const (
 
 // [Node.Run] returns these errors when a new attempt may succeed: under another name after a NameTakenError, or once
 // the other node is up after an UnreachableError. The failed node has shut down its network, so each attempt needs a
-// new [Config.Network] and another call to [New].
+// new [Config.Network] and another call to [New]. Both are returned as pointers.
 type (
 	NameTakenError   = join.NameTakenError
 	UnreachableError = join.UnreachableError
@@ -48,7 +49,7 @@ type Config struct {
 	Apart     bool             // don't join the nodes in Directory
 	Vault     CookieStore      // saves a rotated cookie for the next start; if nil, the caller must save it
 	History   history.Archive  // needed for [Node.Verdict]; nodes in one process can share a [history.Memory]
-	Data      disk.FS          // if non-nil, persists the lot; use [disk.OpenDir], and close it after Done
+	Data      disk.FS          // if non-nil, persists the lot; open one per node with [disk.OpenDir], and close it after Done
 	Join      []string         // HOST:PORT addresses of nodes to join
 	MustJoin  bool             // make Run fail if a node in Join is unreachable, rather than start alone
 	Lookup    join.Lookup      // resolves host names in Join; if nil, the system's resolver is used
@@ -82,7 +83,14 @@ type Config struct {
 
 // CheckLedger returns an error unless name is a valid [Config.Ledger].
 func CheckLedger(name string) error {
-	return corehook.CheckChoice("ledger", name, replica.DefaultLedger, consensus.Name)
+	return checkName("ledger", name, replica.DefaultLedger, consensus.Name)
+}
+
+func checkName[S ~string](what string, name, valid, other S) error {
+	if name == valid || name == other {
+		return nil
+	}
+	return lot.Refuse(lot.Usage, "unknown %s %.40q: expected %s or %s", what, name, valid, other)
 }
 
 // Aliases for types that appear in [Config].
@@ -103,12 +111,12 @@ const (
 
 // ParsePush returns the Push with that name, or an error that lists the valid names.
 func ParsePush(s string) (Push, error) {
-	return Push(s), corehook.CheckChoice("push lane", Push(s), Gossip, Fanout)
+	return Push(s), checkName("push lane", Push(s), Gossip, Fanout)
 }
 
 // ParseProfile returns the Profile with that name, or an error that lists the valid names.
 func ParseProfile(s string) (Profile, error) {
-	return Profile(s), corehook.CheckChoice("profile", Profile(s), Laptop, LAN)
+	return Profile(s), checkName("profile", Profile(s), Laptop, LAN)
 }
 
 // MaxAck is the maximum number of acknowledgements that a write can wait for.
@@ -170,15 +178,14 @@ func (c *Config) coreConfig() core.Config {
 	return coreCfg
 }
 
-// validate also checks the fields that belong to the core, so that one error lists every problem, and so that an invalid
-// configuration never touches Data.
+// validate also checks the fields that belong to the core, so that one error lists them all before Data is opened.
 func (c *Config) validate() error {
-	const useDefault = "start from DefaultConfig"
-	p := corehook.CheckConfig(new(c.coreConfig()))
-	p.Require("Push", c.Push != "", useDefault)
-	p.Require("Profile", c.Profile != "", useDefault)
-	p.Require("Die", c.Die != nil, useDefault)
+	var p corehook.Problems
 	p.Check("Ledger", CheckLedger(c.Ledger))
+	p.Check("Push", checkName("push lane", c.Push, Gossip, Fanout))
+	p.Check("Profile", checkName("profile", c.Profile, Laptop, LAN))
+	p.Require("Die", c.Die != nil, "start from DefaultConfig")
+	corehook.CheckConfig(new(c.coreConfig()), &p)
 	return p.Err
 }
 

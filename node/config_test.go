@@ -12,6 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/cookie"
 	"parking/node/core"
 	"parking/node/disk"
 	"parking/node/lab/simcluster"
@@ -76,6 +77,7 @@ func TestNewNamesInvalidFields(t *testing.T) {
 		{"Name", func(c *node.Config) { c.Name = "Larry" }},
 		{"Cluster", func(c *node.Config) { c.Cluster = "a b" }},
 		{"Keys", func(c *node.Config) { c.Keys = nil }},
+		{"Keys", func(c *node.Config) { c.Keys = new(cookie.Keys) }},
 		{"Network", func(c *node.Config) { c.Network = nil }},
 		{"Gates", func(c *node.Config) { c.Gates.Value = -1 }},
 		{"Spaces", func(c *node.Config) { c.Spaces.Value = 0 }},
@@ -108,7 +110,8 @@ func TestCoreNamesInvalidFields(t *testing.T) {
 		change func(*core.Config)
 	}{
 		{"", func(c *core.Config) { c.Push, c.Profile = "", "" }},
-		{"Profile Push", func(c *core.Config) { c.Push, c.Profile = "mail", "wan" }},
+		{"", func(c *core.Config) { c.Push, c.Profile = "mail", "wan" }}, // the core falls back to the defaults
+		{"Ack Gossip", func(c *core.Config) { c.Ack, c.Gossip = -1, -1 }},
 		{"Keys Name Network", func(c *core.Config) { *c = core.DefaultConfig() }},
 		{"Cluster Gates Keys Log Lookup Name Network Now Pull Spaces", func(c *core.Config) { *c = core.Config{} }},
 	} {

@@ -27,12 +27,14 @@
 //
 // # Methods by task
 //
-// [Node] has far more methods than a program needs. These are the ones to use. Each one's comment says what it does
-// before Ready, after Done and when its context ends.
+// [Node] has far more methods than a program needs. These are the usual ones. Each one's comment says what it does
+// before Ready, after Done and when its context ends. "Ready" always means that channel, which closes even if the node
+// is alone or has no Raft majority; [Node.Readiness] is a stricter probe.
 //
 //   - Start and stop: [Node.Run], [core.Node.Ready], [core.Node.Addr], [core.Node.Done], [Node.Err]
 //   - Ask a gate to let a vehicle through: [Node.Enter], [Node.Exit]
 //   - Record one that has already passed: [core.Node.TrackEntry], [core.Node.TrackExit], [core.Node.Track]
+//   - Resize the lot: [core.Node.SetSpaces], [core.Node.SetGates]
 //   - Read: [Node.Read], [core.Node.Vehicle], [core.Node.Spaces], [core.Node.Members], [core.Node.GateStates]
 //   - Wait: [core.Node.Changed], [Node.CatchUp], [Node.CompareDigests]
 //   - Watch events: [Node.Subscribe]

@@ -21,7 +21,8 @@ import (
 // A Node is one member of a cluster. Its methods are safe for concurrent use. Those that change state or contact other
 // nodes block until the node is ready.
 //
-// Many of its methods are promoted from embedded types, so "go doc" doesn't list them here. The package comment does.
+// Many of its methods are promoted from embedded types, so "go doc" doesn't list them here. The package comment
+// has the common ones. For the rest, see [core.Node] and [fault.Controller].
 type Node struct {
 	*core.Node
 	*faults

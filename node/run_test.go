@@ -190,7 +190,30 @@ func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 
-	if err := larry.CatchUp(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("CatchUp before Run, with a cancelled context, returned %v, want context.Canceled", err)
+	err := larry.CatchUp(ctx)
+
+	for _, want := range []error{context.Canceled, lot.Unreachable} {
+		if !errors.Is(err, want) {
+			t.Errorf("CatchUp before Run, with a cancelled context, returned %v, want it to wrap %v", err, want)
+		}
 	}
+}
+
+// Members is empty until Ready, so a program that waits for members from the start needs a wake-up at that point.
+func TestChangedFiresAtReady(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
+		cfg.Ledger = node.RaftLedger
+		larry := newNode(t, cfg)
+
+		c.Launch(larry)
+
+		for changed := larry.Changed(); len(larry.Members()) == 0; changed = larry.Changed() {
+			select {
+			case <-changed:
+			case <-time.After(time.Minute):
+				t.Fatalf("Changed stayed open although Members went from none to %v, want it closed", larry.Members())
+			}
+		}
+	})
 }

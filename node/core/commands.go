@@ -53,8 +53,8 @@ func (n *Node) TrackExit(ctx context.Context, p lot.Plate, g lot.GateID) (after 
 //     code is [lot.Unknown].
 //   - Raft ignores ctx, so the call can outlast its deadline. It has a timeout of its own, 2 to 5 seconds.
 //
-// Under Raft, don't put the same entry in a batch twice. The batch is refused, as it should be, but a later verdict can
-// mistake that refusal for a violation and say "broken".
+// Under Raft, don't put the same entry or exit in a batch twice. The batch is refused, as it should be, but a later
+// verdict can mistake that refusal for a violation and say "broken".
 func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spaces, err error) {
 	var first lot.Movement
 	if len(moves) > 0 {
@@ -78,8 +78,8 @@ func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spac
 // Enter asks gate g, on whichever node runs it, to admit a vehicle. It returns once the entry is in the local replica.
 // An error means that nothing changed, unless its code is [lot.Unknown].
 //
-// Before Ready and after Done, Enter behaves like [Node.Track]. If ctx ends after the gate has been asked, the code is
-// [lot.Unknown].
+// Before Ready and after Done, Enter behaves like [Node.Track]. On a ready node, cancelling ctx doesn't reliably prevent
+// the entry. The code is [lot.Unknown] if the gate may still admit the vehicle.
 func (n *Node) Enter(ctx context.Context, g lot.GateID, p lot.Plate) error {
 	return n.sendThroughGate(ctx, lot.Movement{Plate: p, Gate: g})
 }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -80,7 +79,7 @@ const (
 // A Setting is the initial number of gates or spaces.
 type Setting struct {
 	Value int
-	Given bool // Value was chosen explicitly rather than defaulted
+	Given bool // optional; if set, the node emits a notice when it joins a lot that has another value
 }
 
 // DefaultConfig returns the default configuration. The caller must still set Name, Keys and Network.
@@ -100,11 +99,17 @@ func DefaultConfig() Config {
 	}
 }
 
-func (c *Config) check() (p corehook.Problems) {
+func (c *Config) validate() error {
+	var p corehook.Problems
+	c.check(&p)
+	return p.Err
+}
+
+func (c *Config) check(p *corehook.Problems) {
 	const useDefault = "start from DefaultConfig"
 	p.Check("Name", lot.CheckName("name", c.Name))
 	p.Check("Cluster", lot.CheckName("cluster", c.Cluster))
-	p.Require("Keys", c.Keys != nil, "use cookie.Derive")
+	p.Require("Keys", c.hasKeys(), "use cookie.Derive")
 	p.Require("Network", c.Network != nil, "use member.Listen")
 	p.Require("Lookup", c.Lookup != nil, useDefault)
 	p.Require("Now", c.Now != nil, useDefault)
@@ -112,12 +117,17 @@ func (c *Config) check() (p corehook.Problems) {
 	p.Require("Pull", c.Pull != 0, useDefault)
 	p.Check("Pull", checkInterval(c.Pull))
 	p.Check("Gossip", checkInterval(c.Gossip))
-	p.Check("Push", corehook.CheckChoice("push lane", cmp.Or(c.Push, Gossip), Gossip, Fanout))
-	p.Check("Profile", corehook.CheckChoice("profile", cmp.Or(c.Profile, member.Laptop), member.Laptop, member.LAN))
 	p.Check("Ack", replica.CheckAcks(c.Ack))
 	p.Check("Gates", lot.CheckGates(c.Gates.Value))
 	p.Check("Spaces", lot.CheckSpaces(c.Spaces.Value))
-	return p
+}
+
+// hasKeys reports whether Keys is usable. The zero value can't sign the default credentials.
+func (c *Config) hasKeys() bool {
+	if c.Keys == nil {
+		return false
+	}
+	return c.Keys.Fingerprint() != "" || c.NewCredentials != nil
 }
 
 func checkInterval(d time.Duration) error {

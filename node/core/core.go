@@ -70,7 +70,7 @@ func New(cfg Config) (*Node, error) {
 	if cfg.Rand == nil {
 		cfg.Rand = corehook.FreshRand()
 	}
-	if err := cfg.check().Err; err != nil {
+	if err := cfg.validate(); err != nil {
 		if cfg.Network != nil {
 			_ = cfg.Network.Shutdown()
 		}

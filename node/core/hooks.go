@@ -8,5 +8,5 @@ import (
 
 func init() {
 	corehook.ClaimRun = func(node any) (func(context.Context) error, func(), error) { return node.(*Node).claimRun() }
-	corehook.CheckConfig = func(config any) corehook.Problems { return config.(*Config).check() }
+	corehook.CheckConfig = func(config any, p *corehook.Problems) { config.(*Config).check(p) }
 }

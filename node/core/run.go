@@ -141,6 +141,7 @@ func (n *Node) run(ctx context.Context) (err error) {
 	n.Controller.Reconcile()
 	n.Bus.SetReady()
 	n.Life.Enter(lifecycle.Ready, "")
+	n.Bus.Changed.Send() // Members and GateStates have been empty until now
 	running.Go(func() { n.Controller.Run(workCtx) })
 	running.Go(func() { n.Joiner.Run(workCtx) })
 

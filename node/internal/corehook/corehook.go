@@ -14,36 +14,28 @@ import (
 // is Run, except that it leaves Done open until the caller calls finish. ClaimRun fails if the node has already been run.
 var ClaimRun func(node any) (run func(context.Context) error, finish func(), err error)
 
-// CheckConfig returns the problems of a *core.Config.
-var CheckConfig func(config any) Problems
+// CheckConfig adds the problems of a *core.Config to p.
+var CheckConfig func(config any, p *Problems)
 
 // FreshRand returns a generator with a random seed.
 func FreshRand() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())) }
-
-// CheckChoice returns a refusal unless name is one of two choices.
-func CheckChoice[S ~string](what string, name, valid, other S) error {
-	if name == valid || name == other {
-		return nil
-	}
-	return lot.Refuse(lot.Usage, "unknown %s %.40q: expected %s or %s", what, name, valid, other)
-}
 
 // Problems collects the errors in a configuration, so that they can all be reported at once.
 type Problems struct {
 	Err error // one line that wraps every error, or nil if there are none
 }
 
-// Check records err, unless it is nil, as a problem with the named field.
+// Check records err, unless it is nil, as a problem with the named field. It keeps err's [lot.Code].
 func (p *Problems) Check(field string, err error) {
 	if err != nil {
-		p.add(fmt.Errorf("Config.%s: %w", field, err))
+		p.add(lot.Refuse(lot.CodeOf(err), "Config.%s: %v", field, err))
 	}
 }
 
 // Require records a problem unless the named field is set. remedy tells the caller where to get a value.
 func (p *Problems) Require(field string, isSet bool, remedy string) {
 	if !isSet {
-		p.add(fmt.Errorf("Config.%s is not set (%s)", field, remedy))
+		p.add(fmt.Errorf("%s is not set (%s)", "Config."+field, remedy))
 	}
 }
 

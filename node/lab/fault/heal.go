@@ -65,7 +65,7 @@ func (s Selection) typed() news.FaultTyped {
 // To heal everything, pass Selection{All: true}. The replicas may still differ when Heal returns.
 //
 // Before the node is ready, Heal waits, and fails if ctx ends first. If ctx ends later, the heal still spreads in the
-// background. Don't call Heal after the node has stopped, since it can no longer do that.
+// background. A node that has stopped may still heal the links, but won't retry, so use a running one.
 func (c *Controller) Heal(
 	ctx context.Context, which Selection,
 ) (healed []Link, unreached []string, apart []Link, err error) {

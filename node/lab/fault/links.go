@@ -69,7 +69,7 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 // The links are cut when Partition returns, but the nodes take a few seconds to see each other as failed.
 //
 // Before the node is ready, Partition waits, and fails if ctx ends first. If ctx ends later, the fault is still created
-// and spreads in the background. Don't call Partition after the node has stopped, since it can no longer do that.
+// and spreads in the background. A node that has stopped may still cut the links, but won't retry, so use a running one.
 func (c *Controller) Partition(ctx context.Context, groups [][]string, command string) (unreached []string, err error) {
 	sides, err := c.Sides(ctx, groups)
 	if err != nil {
