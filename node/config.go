@@ -31,7 +31,7 @@ const (
 
 // [Node.Run] returns these errors when a new attempt may succeed: under another name after a NameTakenError, or once
 // the other node is up after an UnreachableError. The failed node has shut down its network, so each attempt needs a
-// new [Config.Network] and another call to [New]. Both are returned as pointers.
+// new [Config.Network] and another call to [New]. Test for them with [errors.As] and a pointer type.
 type (
 	NameTakenError   = join.NameTakenError
 	UnreachableError = join.UnreachableError

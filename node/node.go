@@ -22,7 +22,8 @@ import (
 // nodes block until the node is ready.
 //
 // Many of its methods are promoted from embedded types, so "go doc" doesn't list them here. The package comment
-// has the common ones. For the rest, see [core.Node] and [fault.Controller].
+// has the common ones. For the rest, see [core.Node], [fault.Controller], [rotation.Controller] and
+// [inspect.Inspector].
 type Node struct {
 	*core.Node
 	*faults

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -192,9 +193,19 @@ func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
 
 	err := larry.CatchUp(ctx)
 
-	for _, want := range []error{context.Canceled, lot.Unreachable} {
-		if !errors.Is(err, want) {
-			t.Errorf("CatchUp before Run, with a cancelled context, returned %v, want it to wrap %v", err, want)
+	if refusal, ok := errors.AsType[*lot.Refusal](err); !ok || refusal.Code != lot.Unreachable {
+		t.Errorf("CatchUp before Run, with a cancelled context, returned %v, want a refusal with the code unreachable", err)
+	}
+}
+
+// awaitChange waits until holds returns true, checking it only when Changed fires.
+func awaitChange(t *testing.T, n *node.Node, what string, holds func() bool) {
+	t.Helper()
+	for changed := n.Changed(); !holds(); changed = n.Changed() {
+		select {
+		case <-changed:
+		case <-time.After(time.Minute):
+			t.Fatalf("waiting for %s: Changed stayed open for a minute, want it closed (the condition is now %v)", what, holds())
 		}
 	}
 }
@@ -208,12 +219,36 @@ func TestChangedFiresAtReady(t *testing.T) {
 
 		c.Launch(larry)
 
-		for changed := larry.Changed(); len(larry.Members()) == 0; changed = larry.Changed() {
-			select {
-			case <-changed:
-			case <-time.After(time.Minute):
-				t.Fatalf("Changed stayed open although Members went from none to %v, want it closed", larry.Members())
-			}
+		awaitChange(t, larry, "a member", func() bool { return len(larry.Members()) > 0 })
+	})
+}
+
+// Under Raft, a node starts a gate only after its claim has been applied, so the claim's wake-up comes too early.
+func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		start := func(name string, port int, join ...string) *node.Node {
+			cfg, _ := simcluster.Config(t, c.Net, name, port)
+			cfg.Ledger = node.RaftLedger
+			cfg.Join = join
+			n := newNode(t, cfg)
+			c.Launch(n)
+			c.AwaitReady(n)
+			return n
+		}
+		larry := start("larry", 7001)
+		gary := start("gary", 7002, larry.Addr())
+		time.Sleep(time.Minute) // virtual time; lets the group settle
+		target := gary
+		if slices.Contains(larry.GateStates()[0].Owners, "gary") {
+			target = larry
+		}
+		moved := make(chan error, 1)
+
+		go func() { moved <- larry.Move(t.Context(), 1, target.Name()) }()
+
+		awaitChange(t, target, "gate 1 to arrive", func() bool { return slices.Contains(target.GateStates()[0].Owners, target.Name()) })
+		if err := <-moved; err != nil {
+			t.Errorf("moving gate 1 to %s returned %v, want nil", target.Name(), err)
 		}
 	})
 }

@@ -53,8 +53,8 @@ func (n *Node) TrackExit(ctx context.Context, p lot.Plate, g lot.GateID) (after 
 //     code is [lot.Unknown].
 //   - Raft ignores ctx, so the call can outlast its deadline. It has a timeout of its own, 2 to 5 seconds.
 //
-// Under Raft, don't put the same entry or exit in a batch twice. The batch is refused, as it should be, but a later
-// verdict can mistake that refusal for a violation and say "broken".
+// Under Raft, don't let a batch enter or exit the same plate twice in a row. The batch is refused, as it should be, but
+// a later verdict can mistake that refusal for a violation and say "broken".
 func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spaces, err error) {
 	var first lot.Movement
 	if len(moves) > 0 {

@@ -53,6 +53,7 @@ func (n *Node) announceRun(g lot.GateID, runs bool) {
 		transition = event.Started
 	}
 	n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: transition})
+	n.Bus.Changed.Send() // a local gate counts in GateStates only while it runs, which may be later than its claim
 }
 
 func (n *Node) announceCrash(g lot.GateID, why string) {
