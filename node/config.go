@@ -48,12 +48,18 @@ type Config struct {
 	Directory Directory        // if non-nil, discovers other nodes on this host
 	Apart     bool             // don't join the nodes in Directory
 	Vault     CookieStore      // saves a rotated cookie for the next start; if nil, the caller must save it
-	History   history.Archive  // needed for [Node.Verdict]; nodes in one process can share a [history.Memory]
-	Data      disk.FS          // if non-nil, persists the lot; open one per node with [disk.OpenDir], and close it after Done
-	Join      []string         // HOST:PORT addresses of nodes to join
-	MustJoin  bool             // make Run fail if a node in Join is unreachable, rather than start alone
-	Lookup    join.Lookup      // resolves host names in Join; if nil, the system's resolver is used
-	Seeds     Seeds            // if non-nil, supplies more nodes to join
+
+	// History stores the histories of this host's nodes, which [Node.Verdict] needs. Nodes in one process can share a
+	// [history.Memory]. If nil, none is recorded.
+	History history.Archive
+	// Data persists the lot. Open one directory per node with [disk.OpenDir], and close it after Done. If nil, the lot is
+	// kept only in memory.
+	Data disk.FS
+
+	Join     []string    // HOST:PORT addresses of nodes to join
+	MustJoin bool        // make Run fail if a node in Join is unreachable, rather than start alone
+	Lookup   join.Lookup // resolves host names in Join; if nil, the system's resolver is used
+	Seeds    Seeds       // if non-nil, supplies more nodes to join
 
 	Gates  Setting // number of gates, if this node bootstraps the lot
 	Spaces Setting // number of spaces, if this node bootstraps the lot
@@ -71,12 +77,13 @@ type Config struct {
 	Die      func()        // exits the process without leaving the cluster; must not return
 	KeyLog   io.Writer     // optional [crypto/tls.Config.KeyLogWriter] for outgoing connections that are subject to faults
 	Now      func() time.Time
-	Log      *slog.Logger
 
 	// Rand is the node's source of randomness, and [New] takes ownership of it. Leave it nil, for a fresh random seed,
 	// unless you need to replay a simulation. Never start a node twice with the same name and seed: it would repeat
 	// its change IDs, and the lot would split for good.
 	Rand *rand.Rand
+
+	Log *slog.Logger
 
 	sizes private.Sizes
 }

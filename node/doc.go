@@ -21,15 +21,15 @@
 //	}
 //
 // To stop the node, cancel ctx and wait for Done. A node and its network work only once, so a restart or a retry begins
-// with member.Listen. The files example*_test.go in this package have complete programs.
+// with member.Listen. The files example*_test.go in this package have complete examples.
 //
 // If someone kills the node with "kill-node", it calls [Config.Die], which panics by default.
 //
 // # Methods by task
 //
 // [Node] has far more methods than a program needs. These are the usual ones. Each one's comment says what it does
-// before Ready, after Done and when its context ends. "Ready" always means that channel, which closes even if the node
-// is alone or has no Raft majority; [Node.Readiness] is a stricter probe.
+// before Ready, after Done and when its context ends. The Ready channel closes even if the node is alone or has no Raft
+// majority; [Node.Readiness] is a stricter check.
 //
 //   - Start and stop: [Node.Run], [core.Node.Ready], [core.Node.Addr], [core.Node.Done], [Node.Err]
 //   - Ask a gate to let a vehicle through: [Node.Enter], [Node.Exit]
@@ -46,7 +46,8 @@
 //	go doc parking/node/core Node.TrackEntry
 //	go doc parking/node/lab/fault Controller.Partition
 //
-// A refused request returns an error with a code, which you can test as in errors.Is(err, lot.Full). See [lot.Code].
+// A refused request returns an error with a code, which you can check with errors.Is(err, lot.Full), for example. See
+// [lot.Code].
 //
 // [core.Parts] and its fields, such as Life, Bus and Replica, are promoted too. They are wiring, and remain public only
 // for compatibility.

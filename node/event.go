@@ -34,8 +34,8 @@ const (
 // A Subscription is a queue of a node's events. See [Node.Subscribe].
 type Subscription = news.Follower
 
-// Subscribe subscribes to future events, except those caused by this node's own user. That includes the writes
-// that your program makes at this node; to get those too, call Follow(true).
+// Subscribe subscribes to future events, except those caused by this node's own user, such as the writes that your
+// program makes at this node. To get those too, call Follow(true).
 //
 // Subscribe may be called before [Node.Run], but changes to the lot are reported only from Ready on. Read the events with
 // [news.Follower.Next], which returns nil once the queue is empty and the node has stopped or its context is done. A

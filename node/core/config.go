@@ -37,12 +37,13 @@ type Config struct {
 	Gossip  time.Duration  // gossip interval; 0 means the Profile's default
 	Pull    time.Duration  // mean anti-entropy interval when idle
 	Now     func() time.Time
-	Log     *slog.Logger
 
 	// Rand is the node's source of randomness, and New takes ownership of it. Leave it nil, for a fresh random seed,
 	// unless you need to replay a simulation. Never start a node twice with the same name and seed: it would repeat
 	// its change IDs, and the lot would split for good.
 	Rand *rand.Rand
+
+	Log *slog.Logger
 
 	Extensions
 }

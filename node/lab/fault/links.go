@@ -65,6 +65,7 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 // Partition cuts every link between the sides that [Controller.Sides] derives from groups. Each group lists the
 // node names on one side, and the members that aren't listed form another. command describes the fault to users, as in
 // "partition larry | gary". unreached lists the nodes that didn't respond; they apply the cut once they are reachable.
+// In other respects, Partition is like [Controller.Inject].
 //
 // The links are cut when Partition returns, but the nodes take a few seconds to see each other as failed.
 //
