@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"parking/lot"
@@ -196,6 +197,31 @@ func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
 	if refusal, ok := errors.AsType[*lot.Refusal](err); !ok || refusal.Code != lot.Unreachable {
 		t.Errorf("CatchUp before Run, with a cancelled context, returned %v, want a refusal with the code unreachable", err)
 	}
+}
+
+// A slow member can delay Ready although the group could already serve a read, so a joining node must ask the ledger.
+func TestCatchUpWhileJoining(t *testing.T) {
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+		_, silent := simcluster.Config(t, c.Net, "gary", 7002)
+		cfg, host := simcluster.Config(t, c.Net, "larry", 7001)
+		c.Net.Cut(host, silent)
+		cfg.Ledger = node.RaftLedger
+		cfg.Join = []string{silent.Addr()}
+		larry := newNode(t, cfg)
+		c.Launch(larry)
+		synctest.Wait()
+		if isClosed(larry.Ready()) {
+			t.Fatal("larry is ready while it dials a silent node, want it to be joining")
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+
+		err := larry.CatchUp(ctx)
+
+		if err != nil && strings.Contains(err.Error(), "not ready") {
+			t.Errorf("CatchUp on a joining node returned %v, want the ledger's own answer", err)
+		}
+	})
 }
 
 // awaitChange waits until holds returns true, checking it only when Changed fires.

@@ -14,7 +14,7 @@ import (
 
 // Changed returns a channel that is closed on the next change to the lot, the gates or the membership. Call it
 // before checking a condition, so that no change is missed; that works before Ready, too. Also select on [Node.Done],
-// since a stopped node never changes.
+// since the node doesn't signal its own leave, and never changes afterwards.
 func (n *Node) Changed() <-chan struct{} { return n.Bus.Changed.Next() }
 
 // Events returns the node's event bus. Attach listeners before calling [Node.Run], or they may miss events.
@@ -82,7 +82,7 @@ func (n *Node) Members() []cluster.Member {
 func (n *Node) Ready() <-chan struct{} { return n.Life.Ready() }
 
 // Done returns a channel that is closed when Run has nothing left to do, even after a failed start. By then the node has
-// released its port and synced its data, so the program may exit.
+// released its port and, unless Run failed, synced its data, so the program may exit.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
 // Name returns the node's name, which is unique within the cluster.
