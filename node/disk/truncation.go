@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// A paddedFS, such as [Dir], preallocates segments in whole blocks of zeros, so any other length suggests truncation.
+// A paddedFS, such as [Dir], preallocates segments in whole blocks of zeros. A segment whose length isn't a multiple of
+// the block size has probably been truncated.
 type paddedFS interface{ blockSize() int }
 
 // checkTruncation sets j.ShortFile if the last segment, with contents b, appears to have been truncated, for example by

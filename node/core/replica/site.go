@@ -230,8 +230,8 @@ func foreignInitialValue(d *crdt.Document, key string) (value int, ok bool) {
 	return value, ours && value > 0
 }
 
-// Setting returns the named setting's value, or 0 if it is unset, and reports whether a user set it. Otherwise it comes
-// from the configuration of the cluster's first node.
+// Setting returns the named setting's value, or 0 if it is unset, and reports whether a user set it. A value that no
+// user has set comes from the configuration of the cluster's first node.
 func (s *Store) Setting(name string) (value int, byUser bool) {
 	s.View(func(d *crdt.Document) { value, byUser = settingAndSource(d, settingKey(name)) })
 	return value, byUser

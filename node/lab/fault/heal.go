@@ -113,8 +113,8 @@ func (c *Controller) Heal(
 	return healed, unreached, apart, c.checkNameConflicts(ctx, before, results)
 }
 
-// checkNameConflicts returns an error if one of processes or c.newcomers is still running even though results has a
-// reply from a node with the same name at another address.
+// checkNameConflicts returns an error if two live nodes share a name: one that replied in results, and one of processes
+// or c.newcomers that still answers at another address.
 func (c *Controller) checkNameConflicts(ctx context.Context, processes []cluster.Member, results round) error {
 	for _, m := range c.newcomers.Range {
 		processes = append(processes, m.(cluster.Member))

@@ -97,8 +97,10 @@ func cutsBetween(groups [][]string) map[Link]Effect {
 	return links
 }
 
-// Inject creates a fault with the given link effects and spreads it to the cluster. command becomes [Fault.What]. It
-// returns the endpoints that didn't respond but may still be running; they apply the fault once they are reachable.
+// Inject creates a fault with the given link effects and spreads it to the cluster. It returns the endpoints that didn't
+// respond but may still be running; they apply the fault once they are reachable.
+//
+// command becomes [Fault.What]. It can be any description, except that "pause NAME" is reserved for pauses.
 func (c *Controller) Inject(ctx context.Context, command string, links map[Link]Effect) ([]string, error) {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx)); err != nil {
 		return nil, err
