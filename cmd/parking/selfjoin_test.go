@@ -1,6 +1,11 @@
 package main
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
 
 // larry reuses its previous port without --bind, just as a script on a network takes 7946 when that is free.
 func TestScriptDoesNotJoinItself(t *testing.T) {
@@ -19,4 +24,23 @@ func TestScriptDoesNotJoinItself(t *testing.T) {
 
 	h.open(24, "--sname", "gary", "--bind", other).expectPrompt("gary")
 	h.run("--sname", "larry", "--join", own, "--join", other, "-c", "await members 2")
+}
+
+// A backup script's --data is only as new as its last run, so it may be older than the saved lot.
+func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
+	h := newHost(t)
+	own := "127.0.0.1:" + freePort(t)
+	backup := filepath.Join(h.dir, "lot.json")
+	flags := []string{"--sname", "larry", "--join", own, "--data", filepath.Join(h.dir, "data")}
+	h.run("--sname", "gary", "-c", "track_entry ONE 1", "-c", "track_entry TWO 1", "-c", "save "+backup)
+	h.run(append(flags, "--bind", own, "-c", "track_entry ONE 1")...)
+
+	script := h.open(24, append(flags, "-c", "save "+filepath.Join(h.dir, "new.json"), "-c", "save "+backup)...)
+
+	script.expect("1 vehicle saved")
+	script.expect("this node found only itself at --join")
+	script.expectExit(1)
+	if saved, err := os.ReadFile(backup); !strings.Contains(string(saved), "TWO") {
+		t.Errorf("saving an older copy over the backup: got %q (%v), want the file to keep TWO", saved, err)
+	}
 }

@@ -146,6 +146,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		Node:          h.Node,
 		Restart:       h.restart,
 		HasSkippedLot: s.HasSkippedLot,
+		ReliesOnDisk:  func() bool { return join.ReliesOnDisk(h.Joiner) },
 		Typed:         event.On[news.Typed](h.Events()),
 	}
 	return h, nil

@@ -22,6 +22,10 @@ func RequirePeer(j *Joiner, hasDisk bool) {
 	j.hasDisk = hasDisk
 }
 
+// ReliesOnDisk reports whether the vehicles on this node's disk were what satisfied [RequirePeer]. That copy may be far
+// older than the lot of the node that is down. Call it only after Start has returned.
+func ReliesOnDisk(j *Joiner) bool { return j.reliesOnDisk }
+
 func (j *Joiner) errOnlySelf() error {
 	return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
 		"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
