@@ -95,8 +95,8 @@ func TestScriptAtItsJoinAddressTakesNoVoteToItsDisk(t *testing.T) {
 	})
 }
 
-// Under the name of a stopped voter but without its log, the script would make the leader drop that vote.
-func TestScriptAtItsJoinAddressAvoidsVotersName(t *testing.T) {
+// Under a stopped member's name, the script would keep that member from restarting, and a Raft leader would drop its vote.
+func TestScriptAtItsJoinAddressAvoidsMembersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger   string
 		isScript bool
@@ -104,7 +104,8 @@ func TestScriptAtItsJoinAddressAvoidsVotersName(t *testing.T) {
 	}{
 		"raft":             {node.RaftLedger, true, "script"},
 		"raft at a prompt": {node.RaftLedger, false, "larry"},
-		"crdt":             {node.Ledger, true, "larry"},
+		"crdt":             {node.Ledger, true, "script"},
+		"crdt at a prompt": {node.Ledger, false, "larry"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {

@@ -237,5 +237,5 @@ func (q *nameQuery) choose() string {
 		isLocal := hasExitedHere || q.IsLocal(addr) || isOnlyStored
 		u.add(h.Node, isLocal, hasExitedHere || isGone || exited[h])
 	}
-	return q.avoidVoter(u.choose(), u)
+	return q.avoidStoppedMember(u.choose(), u)
 }

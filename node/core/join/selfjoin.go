@@ -12,7 +12,6 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
-	"parking/node/core/replica"
 )
 
 // RequirePeer makes Start fail if every address in Join leads back to this node, unless it gets a vehicle from its disk
@@ -31,14 +30,15 @@ func (j *Joiner) errOnlySelf() error {
 		"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
 }
 
-// scriptName replaces a default name that a script mustn't use; see avoidVoter.
+// scriptName replaces a default name that a script mustn't use; see avoidStoppedMember.
 const scriptName = "script"
 
-// avoidVoter returns name, unless that would make a script without a disk stand in for the stopped Raft member whose port
-// it has taken. The leader would conclude that the member has lost its disk, and drop its vote.
-func (q *nameQuery) avoidVoter(name string, u nameUse) string {
+// avoidStoppedMember returns name, unless that would make a script without a disk stand in for the stopped member whose
+// port it has taken. That member couldn't restart while the script runs, and a Raft leader would conclude that it has
+// lost its disk and drop its vote.
+func (q *nameQuery) avoidStoppedMember(name string, u nameUse) string {
 	findsOnlyItself := len(q.Join) > 0 && q.ownAddrs == len(q.Join)
-	if !q.IsDisklessScript || !findsOnlyItself || q.Kind == replica.DefaultLedger {
+	if !q.IsDisklessScript || !findsOnlyItself {
 		return name
 	}
 	wasMember := slices.Contains(u.local, name) || slices.Contains(u.remote, name)
