@@ -32,8 +32,8 @@ type Engine struct {
 	// have happened in an earlier run.
 	HasSkippedLot bool
 
-	// ReliesOnDisk, if non-nil, reports whether this is a script that has fallen back on its --data because its --join
-	// node is down.
+	// ReliesOnDisk, if non-nil, reports whether this is a script that has only the copy in its --data, because its
+	// --join node is down.
 	ReliesOnDisk func() bool
 
 	// Typed, if non-nil, publishes commands and their answers to live pages.

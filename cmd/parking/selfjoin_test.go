@@ -32,15 +32,15 @@ func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	own := "127.0.0.1:" + freePort(t)
 	backup := filepath.Join(h.dir, "lot.json")
 	flags := []string{"--sname", "larry", "--join", own, "--data", filepath.Join(h.dir, "data")}
-	h.run("--sname", "gary", "-c", "track_entry ONE 1", "-c", "track_entry TWO 1", "-c", "save "+backup)
+	h.run("--sname", "gary", "-c", "save "+backup) // every vehicle has left
 	h.run(append(flags, "--bind", own, "-c", "track_entry ONE 1")...)
 
-	script := h.open(24, append(flags, "-c", "save "+filepath.Join(h.dir, "new.json"), "-c", "save "+backup)...)
+	script := h.open(24, append(flags, "--format", "json", "-c", "save "+filepath.Join(h.dir, "new.json"), "-c", "save "+backup)...)
 
-	script.expect("1 vehicle saved")
+	script.expect(`{"ok":true,"stale":true`)
 	script.expect("this node found only itself at --join")
 	script.expectExit(1)
-	if saved, err := os.ReadFile(backup); !strings.Contains(string(saved), "TWO") {
-		t.Errorf("saving an older copy over the backup: got %q (%v), want the file to keep TWO", saved, err)
+	if saved, err := os.ReadFile(backup); err != nil || strings.Contains(string(saved), "ONE") {
+		t.Errorf("saving an older copy over the backup: got %q (%v), want the empty lot that it had", saved, err)
 	}
 }

@@ -146,7 +146,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		Node:          h.Node,
 		Restart:       h.restart,
 		HasSkippedLot: s.HasSkippedLot,
-		ReliesOnDisk:  func() bool { return join.ReliesOnDisk(h.Joiner) },
+		ReliesOnDisk:  func() bool { return join.ReliesOnDisk(h.Joiner, h.Status().Group.Leader != "") },
 		Typed:         event.On[news.Typed](h.Events()),
 	}
 	return h, nil

@@ -119,7 +119,7 @@ type Joiner struct {
 	strangers    peer.Strangers
 	requiresPeer bool // see RequirePeer
 	hasDisk      bool // known only if requiresPeer is set
-	reliesOnDisk bool // see ReliesOnDisk; set by Start
+	usedDisk     bool // the vehicles on disk satisfied requiresPeer; set by Start
 
 	joinState joinState
 	lotState  lotState
@@ -173,7 +173,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if needsVehicle && !j.mayGetVehicle(ctx, neighbours) {
 		return j.errOnlySelf()
 	}
-	j.reliesOnDisk = needsVehicle && j.hasDisk && j.Replica.Spaces().Taken > 0
+	j.usedDisk = needsVehicle && j.hasDisk && j.Replica.Spaces().Taken > 0
 	unreached, err := j.joinNeighbours(ctx, neighbours)
 	if err != nil {
 		return err

@@ -21,9 +21,14 @@ func RequirePeer(j *Joiner, hasDisk bool) {
 	j.hasDisk = hasDisk
 }
 
-// ReliesOnDisk reports whether the vehicles on this node's disk were what satisfied [RequirePeer]. That copy may be far
-// older than the lot of the node that is down. Call it only after Start has returned.
-func ReliesOnDisk(j *Joiner) bool { return j.reliesOnDisk }
+// ReliesOnDisk reports whether the vehicles on this node's disk satisfied [RequirePeer], and no peer has updated them
+// since. They may be far older than the lot of the node that is down. Call it only after Start has returned.
+func ReliesOnDisk(j *Joiner, hasLeader bool) bool {
+	if j.hasSharedLog() {
+		return j.usedDisk && !hasLeader
+	}
+	return j.usedDisk && !j.joinState.hasJoined()
+}
 
 func (j *Joiner) errOnlySelf() error {
 	return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
