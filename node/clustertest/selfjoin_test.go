@@ -69,6 +69,23 @@ func TestScriptAtItsJoinAddressPrefersNeighbourToDisk(t *testing.T) {
 	})
 }
 
+// The neighbour would adopt the script's old copy, and pass it off as the current lot to the next script.
+func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.Ledger, 0)
+		mustEnter(t, d.start("larry"), "ONE")
+		d.leave("larry")
+		gary := d.start("gary")
+
+		err := d.awaitRefusal(d.launchScript("larry", true))
+
+		if _, ok := errors.AsType[*join.UnreachableError](err); !ok {
+			t.Errorf("starting from disk beside an empty neighbour: got %v, want an UnreachableError", err)
+		}
+		wantVehicles(t, gary, 0)
+	})
+}
+
 func reliesOnDisk(n *testNode) bool {
 	return join.ReliesOnDisk(n.Joiner, n.Status().Group.Leader != "")
 }

@@ -14,8 +14,9 @@ import (
 	"parking/node/core/peer"
 )
 
-// RequirePeer makes Start fail if every address in Join leads back to this node, unless it gets a vehicle from its disk
-// or from a neighbour. Call it before Start. It isn't one of the Options because those are public API.
+// RequirePeer makes Start fail if every address in Join leads back to this node, unless it gets a vehicle from a
+// neighbour. Without neighbours, a vehicle on its disk will do. Call it before Start. It isn't one of the Options because
+// those are public API.
 func RequirePeer(j *Joiner, hasDisk bool) {
 	j.requiresPeer = true
 	j.hasDisk = hasDisk
@@ -53,24 +54,24 @@ func (q *nameQuery) avoidStoppedMember(name string, u nameUse) string {
 	return name
 }
 
-// mayGetVehicle reports whether this node or one of its neighbours has a vehicle. It asks without joining, because an
-// empty neighbour may be waiting for the same address. That neighbour would stop dialling it, or found a Raft group with
-// a node that is about to exit.
+// mayGetVehicle reports whether one of the neighbours has a vehicle. If there are no neighbours, it checks this node instead.
+// It asks without joining, because an empty neighbour may be waiting for the same address. That neighbour would stop
+// dialling it, adopt an old copy from this node's disk, or found a Raft group with a node that is about to exit.
 func (j *Joiner) mayGetVehicle(ctx context.Context, neighbours []cluster.Neighbour) bool {
-	if j.Replica.Spaces().Taken > 0 {
-		return true
+	hasVehicle := j.Replica.Spaces().Taken > 0
+	if len(neighbours) == 0 {
+		return hasVehicle
 	}
-	if j.hasSharedLog() && j.hasDisk { // it could be given the missing node's vote, and would keep it after exiting
+	if j.hasSharedLog() && j.hasDisk && !hasVehicle { // it could be given the missing node's vote, and would keep it after exiting
 		return false
 	}
-	var ours crdt.Digest
-	j.Replica.View(func(d *crdt.Document) { ours = d.VehicleDigest() })
+	empty := crdt.New(crdt.Replica{}, 0).VehicleDigest()
 	return slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool {
 		link := peer.NewLink(directDialer{j.Network}, j.Credentials, n.Name, n.Addr)
 		defer link.Close()
 		asking, cancel := context.WithTimeout(ctx, liveMemberTimeout)
 		defer cancel()
 		reply, err := link.Digest(asking, connect.NewRequest(&wire.DigestRequest{}))
-		return err == nil && !bytes.Equal(reply.Msg.GetVehicles(), ours[:])
+		return err == nil && !bytes.Equal(reply.Msg.GetVehicles(), empty[:])
 	})
 }
