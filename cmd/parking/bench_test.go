@@ -100,11 +100,15 @@ func TestBenchCommandsInDocs(t *testing.T) {
 	nested, _ := filepath.Glob("../../docs/*/*.md")
 	pages = append(pages, nested...)
 	command := regexp.MustCompile("(?m)(?:^    |`)(parking bench [^`#\n]+)")
+	workloadCell := regexp.MustCompile("(?m)\\| `([^`]+)` \\|$")
 	seen := 0
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if filepath.Base(page) == "benchmarks.md" { // the last column of its tables holds the arguments
+			text = workloadCell.ReplaceAll(text, []byte("`parking bench $1`"))
 		}
 		for _, m := range command.FindAllStringSubmatch(string(text), -1) {
 			words, err := shellquote.Split(m[1])
