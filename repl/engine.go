@@ -32,9 +32,9 @@ type Engine struct {
 	// have happened in an earlier run.
 	HasSkippedLot bool
 
-	// ReliesOnDisk, if non-nil, reports whether this is a script that has only the copy in its --data, because its
-	// --join node is down.
-	ReliesOnDisk func() bool
+	// FoundOnlyItself, if non-nil, reports whether this is a script whose --join node is down, and which got the lot
+	// from a neighbour or its --data instead.
+	FoundOnlyItself func() bool
 
 	// Typed, if non-nil, publishes commands and their answers to live pages.
 	Typed *event.Topic[news.Typed]

@@ -44,3 +44,24 @@ func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 		t.Errorf("saving an older copy over the backup: got %q (%v), want the empty lot that it had", saved, err)
 	}
 }
+
+// The neighbour may be behind too, for example if it has restarted from an old directory.
+func TestScriptBesideNeighbourKeepsSavedVehicles(t *testing.T) {
+	h := newHost(t)
+	own := "127.0.0.1:" + freePort(t)
+	backup := filepath.Join(h.dir, "lot.json")
+	flags := []string{"--sname", "larry", "--join", own}
+	h.run(append(flags, "--bind", own, "-c", "track_entry ONE 1", "-c", "track_entry TWO 1", "-c", "save "+backup)...)
+	h.open(24, "--sname", "gary").expectPrompt("gary")
+	h.run("attach", "gary", "-c", "track_entry ONE 1")
+
+	script := h.open(24, append(flags, "-c", "save "+backup)...)
+
+	script.expect("this node found only itself at --join, so it won't replace a saved lot")
+	script.expectExit(1)
+
+	h.run("attach", "gary", "-c", "track_entry TWO 1", "-c", "track_entry THREE 1")
+	if got := h.run(append(flags, "-c", "save "+backup)...); !strings.Contains(got, "3 vehicles saved") {
+		t.Errorf("saving a lot that has all of the file's vehicles: got %q, want 3 vehicles saved", got)
+	}
+}

@@ -49,23 +49,6 @@ func TestScriptAtItsJoinAddressUsesDisk(t *testing.T) {
 		if _, in := script.Vehicle("ONE"); !in {
 			t.Errorf("starting from a stored lot: got %d vehicles, want ONE", script.Spaces().Taken)
 		}
-		if !reliesOnDisk(script) {
-			t.Error("with every other node down: ReliesOnDisk = false, want true")
-		}
-	})
-}
-
-func TestScriptAtItsJoinAddressPrefersNeighbourToDisk(t *testing.T) {
-	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
-		mustEnter(t, d.cluster("larry", "gary", "harry")[0], "ONE")
-		d.settled(10 * time.Second)
-		d.leave("larry")
-
-		script := d.await(d.launchScript("larry", true))
-
-		if reliesOnDisk(script) {
-			t.Error("beside two nodes that have the lot: ReliesOnDisk = true, want false")
-		}
 	})
 }
 
@@ -84,10 +67,6 @@ func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 		}
 		wantVehicles(t, gary, 0)
 	})
-}
-
-func reliesOnDisk(n *testNode) bool {
-	return join.ReliesOnDisk(n.Joiner, n.Status().Group.Leader != "")
 }
 
 // Joining would make the neighbour stop dialling that address, or found a Raft group that loses its majority at once.

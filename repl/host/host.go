@@ -143,11 +143,11 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, fmt.Errorf(`cannot create the socket for "parking attach": %w`, err)
 	}
 	*h.Engine = repl.Engine{
-		Node:          h.Node,
-		Restart:       h.restart,
-		HasSkippedLot: s.HasSkippedLot,
-		ReliesOnDisk:  func() bool { return join.ReliesOnDisk(h.Joiner, h.Status().Group.Leader != "") },
-		Typed:         event.On[news.Typed](h.Events()),
+		Node:            h.Node,
+		Restart:         h.restart,
+		HasSkippedLot:   s.HasSkippedLot,
+		FoundOnlyItself: func() bool { return join.FoundOnlyItself(h.Joiner) },
+		Typed:           event.On[news.Typed](h.Events()),
 	}
 	return h, nil
 }

@@ -119,7 +119,7 @@ type Joiner struct {
 	strangers    peer.Strangers
 	requiresPeer bool // see RequirePeer
 	hasDisk      bool // known only if requiresPeer is set
-	usedDisk     bool // the vehicles on disk satisfied requiresPeer; set by Start
+	joinsItself  bool // requiresPeer is set, and Start found that every address in Join leads back here
 
 	joinState joinState
 	lotState  lotState
@@ -169,11 +169,10 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinConfigured(ctx); err != nil {
 		return err
 	}
-	needsVehicle := j.requiresPeer && j.search.areAllSelf(j.Join)
-	if needsVehicle && !j.mayGetVehicle(ctx, neighbours) {
+	j.joinsItself = j.requiresPeer && j.search.areAllSelf(j.Join)
+	if j.joinsItself && !j.mayGetVehicle(ctx, neighbours) {
 		return j.errOnlySelf()
 	}
-	j.usedDisk = needsVehicle && j.hasDisk && j.Replica.Spaces().Taken > 0
 	unreached, err := j.joinNeighbours(ctx, neighbours)
 	if err != nil {
 		return err
@@ -192,7 +191,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if needsVehicle && j.Replica.Spaces().Taken == 0 {
+	if j.joinsItself && j.Replica.Spaces().Taken == 0 {
 		return j.errOnlySelf()
 	}
 	j.Ledger.Open()

@@ -22,14 +22,9 @@ func RequirePeer(j *Joiner, hasDisk bool) {
 	j.hasDisk = hasDisk
 }
 
-// ReliesOnDisk reports whether the vehicles on this node's disk satisfied [RequirePeer], and no peer has updated them
-// since. They may be far older than the lot of the node that is down. Call it only after Start has returned.
-func ReliesOnDisk(j *Joiner, hasLeader bool) bool {
-	if j.hasSharedLog() {
-		return j.usedDisk && !hasLeader
-	}
-	return j.usedDisk && !j.joinState.hasJoined()
-}
+// FoundOnlyItself reports whether [RequirePeer] made this node fall back on a neighbour or its disk. Either may be far
+// behind the node that is down. Call it only after Start has returned.
+func FoundOnlyItself(j *Joiner) bool { return j.joinsItself }
 
 func (j *Joiner) errOnlySelf() error {
 	return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
