@@ -26,8 +26,8 @@ import (
 	"parking/repl/lab/process"
 )
 
-// lastRelease is the commit of 0.6.0.
-const lastRelease = "5d9ed647"
+// lastRelease is the commit of 0.7.0.
+const lastRelease = "cb9c2a26"
 
 // Three nodes of the last release restart in turn with this version, on their data directories and under a kept delay,
 // while users record entries. Each mixed cluster must do all its work, and get over a partition between the versions.
