@@ -8,82 +8,22 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"parking/lot"
-	"parking/repl/internal/lotfile"
-	"parking/repl/internal/spelling"
 )
 
-// sampleSize is how many of the old file's vehicles save looks at. It bounds the memory that a large save needs.
-const sampleSize = 1000
-
-// A backup keeps a copy of the file that save is about to replace, unless the new lot descends from the old one. A single
-// shared entry proves that it does. The rule ignores the node's state, because a node that has restarted empty can't tell
-// that anything is missing.
+// A backup is a copy of the file that save is about to replace. savepolicy.go decides when to make one.
 type backup struct {
-	path   string            // the file to be replaced
-	sample map[entryKey]bool // entries from that file
-	reason string            // why the file must be kept, for the user; empty if it needn't be
-	target string            // set if the copy has to go next to the target of path, a symbolic link
-	suffix string            // once the copy exists, what its name adds to path or target
+	path   string // the file to be replaced
+	reason string // why the file must be kept, for the user
+	target string // set if the copy has to go next to the target of path, a symbolic link
+	suffix string // once the copy exists, what its name adds to path or target
 }
 
-// An entryKey identifies an entry in a way that survives load, which normalizes plates and truncates times.
-type entryKey struct {
-	plate     string
-	unixMilli int64
-}
-
-func entryKeys(v lot.Vehicle) []entryKey {
-	plate := strings.TrimSpace(spelling.NormalizePlate(string(v.Plate), func(string) bool { return false }))
-	keys := []entryKey{{plate, v.Since.UnixMilli()}}
-	for _, conflict := range v.Conflicts {
-		keys = append(keys, entryKey{plate, conflict.Since.UnixMilli()})
-	}
-	return keys
-}
-
-// planBackup samples the file at path, if there is one. It writes nothing.
-func planBackup(path string) *backup {
-	b := &backup{path: path, sample: make(map[entryKey]bool)}
-	vehicles, err := lotfile.Sample(path, sampleSize)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
-		b.reason = "appears to be damaged"
-	case len(vehicles) >= sampleSize:
-		b.reason = fmt.Sprintf("shares none of its first %d entries with the current lot", sampleSize)
-	case len(vehicles) > 0:
-		b.reason = "shares no entry with the current lot"
-	}
-	for _, v := range vehicles {
-		for _, key := range entryKeys(v) {
-			b.sample[key] = true
-		}
-	}
-	return b
-}
-
-// compare cancels the backup if v, a vehicle in the new lot, shares an entry with the old file.
-func (b *backup) compare(v lot.Vehicle) {
-	if b.reason == "" {
-		return
-	}
-	for _, key := range entryKeys(v) {
-		if b.sample[key] {
-			b.reason = ""
-		}
-	}
-}
-
-// create copies the old file if it must be kept. Renaming it would leave no FILE after a crash, and not every file system
-// has hard links.
-func (b *backup) create() error {
-	if b.reason == "" {
-		return nil
-	}
+// create copies the old file. Renaming it would leave no FILE after a crash, and not every file system has hard links.
+func (b *backup) create(reason string) error {
+	b.reason = reason
 	suffix, err := copyToFreeName(b.path)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		// Saving through a link writes only to its target's directory, so the link's own may be read-only.
