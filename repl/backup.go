@@ -15,21 +15,22 @@ import (
 
 // A backup is a copy of the file that save is about to replace. savepolicy.go decides when to make one.
 type backup struct {
-	path   string // the file to be replaced
-	reason string // why the file must be kept, for the user
-	target string // set if the copy has to go next to the target of path, a symbolic link
-	suffix string // once the copy exists, what its name adds to path or target
+	path     string      // the file to be replaced
+	original fs.FileInfo // that file, when it was copied
+	reason   string      // why it must be kept, for the user
+	target   string      // set if the copy has to go next to the target of path, a symbolic link
+	suffix   string      // while the copy exists, what its name adds to path or target
 }
 
 // create copies the old file. Renaming it would leave no FILE after a crash, and not every file system has hard links.
 func (b *backup) create(reason string) error {
 	b.reason = reason
-	suffix, err := copyToFreeName(b.path)
+	suffix, err := b.copyToFreeName(b.path)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		// Saving through a link writes only to its target's directory, so the link's own may be read-only.
 		if target, linkErr := filepath.EvalSymlinks(b.path); linkErr == nil {
 			b.target = target
-			suffix, err = copyToFreeName(target)
+			suffix, err = b.copyToFreeName(target)
 		}
 	}
 	if err != nil {
@@ -39,43 +40,50 @@ func (b *backup) create(reason string) error {
 	return nil
 }
 
-// discard removes the copy after a failed save, which has left the original in place.
+// discard removes the copy after a failed save, but only if the original is still in place. An error doesn't prove that:
+// over NFS, a rename can succeed and still report a failure.
 func (b *backup) discard() {
-	if b.suffix != "" {
+	if b.suffix == "" {
+		return
+	}
+	if now, err := os.Stat(b.path); err == nil && os.SameFile(now, b.original) {
 		_ = os.Remove(cmp.Or(b.target, b.path) + b.suffix)
+		b.suffix = ""
 	}
 }
 
-// copyToFreeName copies FILE to the first free name of FILE.bak, FILE.bak2 and so on, and returns that name's suffix.
-func copyToFreeName(path string) (suffix string, err error) {
+// copyToFreeName copies the old file to the first free name of BASE.bak, BASE.bak2 and so on, and returns that name's suffix.
+func (b *backup) copyToFreeName(base string) (suffix string, err error) {
 	suffix = ".bak"
-	err = copyToNewFile(path, path+suffix)
+	err = b.copyToNewFile(base + suffix)
 	for n := 2; errors.Is(err, fs.ErrExist); n++ {
 		suffix = fmt.Sprintf(".bak%d", n)
-		err = copyToNewFile(path, path+suffix)
+		err = b.copyToNewFile(base + suffix)
 	}
 	return suffix, err
 }
 
-// copyToNewFile makes a durable copy of a file. It never overwrites anything, and cleans up if it fails.
-func copyToNewFile(from, to string) error {
-	src, err := os.Open(from)
+// copyToNewFile makes a durable copy of the old file. It never overwrites anything, and cleans up if it fails.
+func (b *backup) copyToNewFile(path string) error {
+	src, err := os.Open(b.path)
 	if err != nil {
 		return err
 	}
 	defer src.Close()
-	info, err := src.Stat()
+	b.original, err = src.Stat()
 	if err != nil {
 		return err
 	}
-	dst, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, info.Mode().Perm())
+	dst, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
+	copyAccess(dst, b.original)
 	_, err = io.Copy(dst, src)
-	err = cmp.Or(err, dst.Sync(), dst.Close())
-	if err != nil {
-		_ = os.Remove(to)
+	if err := cmp.Or(err, dst.Sync(), dst.Close()); err != nil {
+		_ = os.Remove(path)
+		return err
 	}
-	return err
+	syncParent(path) // before the original is replaced
+	return nil
 }

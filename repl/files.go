@@ -1,74 +1,13 @@
 package repl
 
 import (
-	"bufio"
-	"cmp"
 	"errors"
-	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 
-	"github.com/google/renameio/v2"
-
 	"parking/lot"
-	"parking/repl/internal/spelling"
 )
-
-// CheckReplaceable guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular
-// file that is empty or recognized by isOwn. kind describes the expected content in errors, as in "a saved lot".
-func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	case info.IsDir():
-		return errors.New("it is a directory; name a file in it")
-	case !info.Mode().IsRegular():
-		return errors.New("it is not a regular file")
-	case info.Size() == 0:
-		return nil
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if !isOwn(spelling.DecodeText(f)) {
-		return fmt.Errorf("the file exists and is not %s; choose another name, or delete the file", kind)
-	}
-	return nil
-}
-
-// ReplaceFile atomically creates or replaces a file, following a symlink to an existing target. permissions applies only
-// to a new file. Errors omit the path; see [FileCause].
-func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
-	return streamToFile(path, permissions, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	})
-}
-
-// streamToFile is the streaming form of [ReplaceFile]. Errors from w are sticky and checked here, so write may ignore them.
-func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	f, err := renameio.NewPendingFile(path, renameio.WithPermissions(permissions), renameio.WithExistingPermissions())
-	if err != nil {
-		return FileCause(err)
-	}
-	defer func() { _ = f.Cleanup() }()
-	w := bufio.NewWriterSize(f, 64<<10)
-	if err := cmp.Or(write(w), w.Flush()); err != nil {
-		return FileCause(err)
-	}
-	return FileCause(f.CloseAtomicallyReplace())
-}
 
 // FileCause returns the errno inside err, or err if there is none. This strips the path, which may be a temporary file's,
 // so that the caller can report the name the user typed.

@@ -51,6 +51,10 @@ func (c *call) saveReading(file lotFile, command string) (*readingStream, error)
 	if err != nil {
 		b.discard()
 	}
+	if b.suffix != "" {
+		kept := cmp.Or(b.target, file.name) + b.suffix
+		c.printRemark("note: kept the old file as %s because it %s", spelling.Printable(kept), b.reason)
+	}
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -60,10 +64,6 @@ func (c *call) saveReading(file lotFile, command string) (*readingStream, error)
 	}
 	if err != nil {
 		return nil, lot.Refuse(lot.Refused, "cannot save the lot in %q: %v", file.name, err)
-	}
-	if b.suffix != "" {
-		kept := cmp.Or(b.target, file.name) + b.suffix
-		c.printRemark("note: kept the old file as %s because it %s", spelling.Printable(kept), b.reason)
 	}
 	return r, nil
 }

@@ -1,0 +1,164 @@
+package repl
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/google/renameio/v2"
+
+	"parking/repl/internal/spelling"
+)
+
+// CheckReplaceable guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular
+// file that is empty or recognized by isOwn. kind describes the expected content in errors, as in "a saved lot".
+func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case info.IsDir():
+		return errors.New("it is a directory; name a file in it")
+	case !info.Mode().IsRegular():
+		return errors.New("it is not a regular file")
+	case info.Size() == 0:
+		return nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if !isOwn(spelling.DecodeText(f)) {
+		return fmt.Errorf("the file exists and is not %s; choose another name, or delete the file", kind)
+	}
+	return nil
+}
+
+// ReplaceFile atomically and durably creates or replaces a file, following symbolic links. permissions applies only to a
+// new file; an existing one keeps its owner, group and mode as far as the user's rights allow. Errors omit the path; see
+// [FileCause].
+func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
+	return streamToFile(path, permissions, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}
+
+// streamToFile is the streaming form of [ReplaceFile]. Errors from w are sticky and checked here, so write may ignore them.
+func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error) error {
+	f, target, err := createReplacement(path, permissions)
+	if err != nil {
+		return explainReplaceError(target, err)
+	}
+	defer func() { _ = f.Cleanup() }()
+	w := bufio.NewWriterSize(f, 64<<10)
+	if err := cmp.Or(write(w), w.Flush()); err != nil {
+		return FileCause(err)
+	}
+	if err := f.CloseAtomicallyReplace(); err != nil {
+		return explainReplaceError(target, err)
+	}
+	syncParent(target)
+	return nil
+}
+
+// createReplacement creates the temporary file that will be renamed to target, which is where path leads.
+func createReplacement(path string, permissions fs.FileMode) (f *renameio.PendingFile, target string, err error) {
+	old, err := os.Stat(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, path, err
+	}
+	target = followLinks(path)
+	if old == nil {
+		f, err = createBeside(target, permissions)
+		if err != nil && target != path { // the link leads nowhere usable, so the file takes its place
+			target = path
+			f, err = createBeside(target, permissions)
+		}
+		return f, target, err
+	}
+	if _, err := os.Lstat(target); errors.Is(err, fs.ErrNotExist) && target != path { // /dev/stdout can do that
+		return nil, target, errors.New("it leads to a deleted file; choose another name")
+	}
+	f, err = createBeside(target, 0o600)
+	if err == nil {
+		copyAccess(f.File, old)
+	}
+	return f, target, err
+}
+
+// maxLinks is Linux's limit for a chain of symbolic links.
+const maxLinks = 40
+
+// followLinks returns the end of the chain of symbolic links at path. Unlike [filepath.EvalSymlinks], it works even if no
+// file exists there yet. It doesn't clean the result, because that would misread a ".." after a link to a directory.
+func followLinks(path string) string {
+	for range maxLinks {
+		next, err := os.Readlink(path)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(next) {
+			dir, _ := filepath.Split(path)
+			next = dir + next
+		}
+		path = next
+	}
+	return path
+}
+
+// parentDir is like [filepath.Dir], but resolves ".." as the kernel does.
+func parentDir(path string) string {
+	dir, _ := filepath.Split(path)
+	if strings.Contains(dir, "..") {
+		if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+			return resolved
+		}
+	}
+	return filepath.Dir(path)
+}
+
+// createBeside keeps the temporary file out of $TMPDIR, renameio's default. In the target's directory, it is as private as
+// the target and inherits the same group.
+func createBeside(target string, permissions fs.FileMode) (*renameio.PendingFile, error) {
+	return renameio.NewPendingFile(target, renameio.WithTempDir(parentDir(target)), renameio.WithPermissions(permissions))
+}
+
+// copyAccess gives f, a new private file, the group, mode and owner of old. Each step is best effort, since the user may
+// have the right to only some of them, and the file system may support none. The order matters: the mode opens the file to
+// its group, and giving the file away can forfeit the right to change it.
+func copyAccess(f *os.File, old fs.FileInfo) {
+	const unchanged = -1
+	stat := old.Sys().(*syscall.Stat_t)
+	_ = f.Chown(unchanged, int(stat.Gid))
+	_ = f.Chmod(old.Mode().Perm())
+	_ = f.Chown(int(stat.Uid), unchanged)
+}
+
+// syncParent makes path's directory entry survive a power cut. It is best effort: a directory may be writable but not
+// readable, and some file systems can't sync one.
+func syncParent(path string) {
+	if dir, err := os.Open(parentDir(path)); err == nil {
+		_ = dir.Sync()
+		_ = dir.Close()
+	}
+}
+
+// explainReplaceError adds the real cause if target is a mount point. Renaming over one fails with EBUSY, but in a
+// container, creating the temporary file often fails first.
+func explainReplaceError(target string, err error) error {
+	if isMountPoint(target, err) {
+		return errors.New("it is mounted on its own, so it can't be replaced; mount its directory instead")
+	}
+	return FileCause(err)
+}

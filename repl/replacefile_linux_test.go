@@ -1,0 +1,94 @@
+package repl
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"parking/node/disk/fulldisk"
+	"parking/node/lab/testkit"
+)
+
+// Inject fails unless the call was made, so this also proves that the directory is synced. The backup is made beside the
+// link and the new file beside its target, and each directory needs a sync of its own.
+func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
+	for name, fault := range map[string]fulldisk.Fault{
+		"sync of the file's directory":   {Calls: []string{"fsync"}, Error: "EINVAL", When: "1+", Files: []string{"real"}},
+		"sync of the backup's directory": {Calls: []string{"fsync"}, Error: "EIO", When: "1+", Files: []string{""}},
+		"open":                           {Calls: []string{"openat"}, Error: "EACCES", When: "1+", Files: []string{"real"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fulldisk.Inject(t, fault, func(dir string) {
+				old := fileWith(otherVehicle)
+				if err := errors.Join(os.Mkdir(dir+"/real", 0o700), os.Symlink("real/lot", dir+"/link")); err != nil {
+					t.Fatal(err)
+				}
+				writeFiles(t, dir, map[string]string{"real/lot": old})
+
+				_, err := saveSmallLot(t, dir, "link")
+
+				if err != nil {
+					t.Errorf("saving despite the failure: got %v, want success", err)
+				}
+				checkContent(t, dir+"/link.bak", old)
+			})
+		})
+	}
+}
+
+// A container's root directory is often read-only, and then the save fails before it gets to the rename.
+func TestSaveToMountedFile(t *testing.T) {
+	for name, isReadOnly := range map[string]bool{"writable directory": false, "read-only directory": true} {
+		t.Run(name, func(t *testing.T) {
+			hostDir := t.TempDir()
+			fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
+				before := map[string]string{"lot": fileWith(otherVehicle)}
+				writeFiles(t, hostDir, before)
+				writeFiles(t, d.Dir, map[string]string{"lot": ""})
+				testkit.Needs(t, "the right to mount a file", unix.Mount(hostDir+"/lot", d.Dir+"/lot", "", unix.MS_BIND, ""))
+				if isReadOnly {
+					testkit.Needs(t, "the right to remount a disk", unix.Mount("", d.Dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+				}
+
+				_, err := saveSmallLot(t, d.Dir, "lot")
+
+				if want := "mount its directory instead"; !strings.HasSuffix(fmt.Sprint(err), want) {
+					t.Errorf("saving to a mounted file: got %v, want an error that ends in %q", err, want)
+				}
+				if after := readFiles(t, d.Dir); !maps.Equal(after, before) {
+					t.Errorf("after the failed save: got the files %q, want %q", after, before)
+				}
+			})
+		})
+	}
+}
+
+// /dev/stdout is a link to /proc/self/fd/1, which leads to the file that the shell has opened.
+func TestReplaceRedirectedOutput(t *testing.T) {
+	dir := t.TempDir()
+	out, err := os.Create(filepath.Join(dir, "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	stdout := filepath.Join(t.TempDir(), "stdout")
+	if err := os.Symlink(fmt.Sprint("/proc/self/fd/", out.Fd()), stdout); err != nil {
+		t.Fatal(err)
+	}
+
+	mustReplace(t, stdout)
+	err = ReplaceFile(stdout, []byte("newer"), 0o600) // the descriptor still refers to the old file
+
+	if want := "deleted file"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("replacing it again: got %v, want an error about a %s", err, want)
+	}
+	if got, want := readFiles(t, dir), map[string]string{"out": "new"}; !maps.Equal(got, want) {
+		t.Errorf("replacing redirected output: got the files %q, want %q", got, want)
+	}
+}
