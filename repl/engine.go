@@ -63,7 +63,7 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 		ctx = node.WithAck(ctx, *opt.Ack)
 	}
 	hasListeners := e.Typed != nil && e.Typed.HasListeners()
-	if hasListeners && !strings.HasPrefix(line.Text, saveReportPrefix) {
+	if hasListeners && !isSaveProtocol(line.Text) {
 		began := time.Now()
 		answer := &answerTee{Writer: out}
 		shown, _, _ := strings.Cut(line.Text, " "+inlineFilePrefix) // omit the payload of "load"

@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strconv"
 	"strings"
+	"time"
 
 	"parking/lot"
+	"parking/node/core/wait"
+	"parking/node/lab/saved"
 	"parking/repl/internal/lotfile"
 	"parking/repl/internal/spelling"
 )
@@ -20,7 +24,8 @@ import (
 //
 // Otherwise it replaces the file, but first makes a backup if:
 //
-//   - the file is damaged, or shares no entry with the lot ([lotFile.newGuard]).
+//   - the file is damaged, or shares no entry with the lot ([lotFile.newGuard]);
+//   - the file is from the same lot, and has changes that the node has missed ([isBehind]).
 
 func checkSaveTarget(path string) error {
 	return CheckReplaceable(path, "a saved lot", lotfile.Recognize)
@@ -102,16 +107,18 @@ type saveGuard struct {
 	missing   map[lot.Plate]bool // plates that must survive and haven't turned up yet
 	sample    map[entryKey]bool  // entries from the old file
 	unrelated string             // why the old file seems unrelated, for the user; empty if it doesn't
+	isNewer   bool               // the old file has changes that the new lot may be missing
 }
 
-// newGuard reads as much of the old file as the rules need. head describes the new lot.
-func (f lotFile) newGuard(head lotfile.Lot) (*saveGuard, error) {
+// newGuard reads as much of the old file as the rules need. head describes the new lot, which includes at least the
+// changes in included.
+func (f lotFile) newGuard(head lotfile.Lot, included lotfile.VersionVector) (*saveGuard, error) {
 	missing, err := f.platesToKeep(head)
 	if err != nil {
 		return nil, err
 	}
-	g := &saveGuard{missing: missing, sample: make(map[entryKey]bool)}
-	vehicles, err := lotfile.Sample(f.path, sampleSize)
+	g := &saveGuard{missing: missing, sample: make(map[entryKey]bool), isNewer: isBehind(included, f.seen)}
+	_, vehicles, err := lotfile.Sample(f.path, sampleSize)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -144,10 +151,15 @@ func (g *saveGuard) observe(v lot.Vehicle) {
 
 // decide returns errDoubtful if the old file must stay. Otherwise it returns why the file needs a backup, or "".
 func (g *saveGuard) decide() (backupReason string, err error) {
-	if len(g.missing) > 0 {
+	switch {
+	case len(g.missing) > 0:
 		return "", errDoubtful
+	case g.unrelated != "":
+		return g.unrelated, nil
+	case g.isNewer:
+		return "has changes that this node has missed", nil
 	}
-	return g.unrelated, nil
+	return "", nil
 }
 
 // An entryKey identifies an entry in a way that survives load, which normalizes plates and truncates times.
@@ -163,4 +175,52 @@ func entryKeys(v lot.Vehicle) []entryKey {
 		keys = append(keys, entryKey{plate, conflict.Since.UnixMilli()})
 	}
 	return keys
+}
+
+const (
+	// catchUpTimeout is how long save waits for the changes that the old file has. After a save on another node, they are
+	// usually still in flight, and without the wait, routine saves would pile up backups.
+	catchUpTimeout  = 2 * time.Second
+	catchUpInterval = 50 * time.Millisecond
+)
+
+// awaitChangesIn returns the version vector of the saved lot at path, if it has one. It first waits until the node isn't behind
+// that version, or for catchUpTimeout.
+func (c *call) awaitChangesIn(path string) (lotfile.VersionVector, error) {
+	seen, _, _ := lotfile.Sample(path, sampleSize) // newGuard deals with a damaged file
+	deadline := time.Now().Add(catchUpTimeout)
+	for len(seen) > 0 && time.Now().Before(deadline) {
+		ours, err := c.queryVersion()
+		if err != nil || !isBehind(ours, seen) {
+			return seen, err
+		}
+		if !wait.For(c.ctx, catchUpInterval) {
+			return nil, interruptedError(c.ctx)
+		}
+	}
+	return seen, nil
+}
+
+// isBehind reports whether two version vectors are from the same lot, and theirs has a change that ours doesn't.
+//
+// They are from the same lot if they have changes from the same process. A cluster that has merely loaded the file shares
+// none, so it isn't behind. Nor do the authors that "load" makes up count, since lots that load one file get the same ones.
+func isBehind(ours, theirs lotfile.VersionVector) bool {
+	isSameLot, missesChange := false, false
+	for replica, seq := range theirs {
+		if ours[replica] > 0 && !isLoadAuthor(replica) {
+			isSameLot = true
+		}
+		if ours[replica] < seq {
+			missesChange = true
+		}
+	}
+	return isSameLot && missesChange
+}
+
+// isLoadAuthor applies [saved.IsAuthor] to a key of a version vector, which has the form NAME/INCARNATION.
+func isLoadAuthor(replica string) bool {
+	name, hex, _ := strings.Cut(replica, "/")
+	incarnation, err := strconv.ParseUint(hex, 16, 64)
+	return err == nil && saved.IsAuthor(lot.Host{Node: name, Incarnation: incarnation})
 }

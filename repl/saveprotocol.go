@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/repl/internal/lotfile"
 )
 
 // This file has the exchange between the terminal that runs "save" and its node.
@@ -39,6 +40,21 @@ func handleSaveReport(c *call) (answer, error) {
 	}
 	c.engine.saved.finish(c.node, digest)
 	return answer{document: success}, nil
+}
+
+// versionQuery is an ordinary "status", which nodes of every release answer. The comment marks it for [isSaveProtocol].
+const versionQuery = "status # for save"
+
+// queryVersion returns the node's version vector.
+func (c *call) queryVersion() (lotfile.VersionVector, error) {
+	var status struct{ Version lotfile.VersionVector }
+	err := c.query(versionQuery, &status)
+	return status.Version, err
+}
+
+// isSaveProtocol reports whether text is one of this file's internal commands, which live pages don't show.
+func isSaveProtocol(text string) bool {
+	return text == versionQuery || strings.HasPrefix(text, saveReportPrefix)
 }
 
 // query lets a runAtTerminal function run a command on the node and decode its JSON answer into v.

@@ -33,9 +33,20 @@ type Lot struct {
 	Version  int           `json:"version"`
 	Saved    time.Time     `json:"saved"`
 	Ledger   string        `json:"ledger"`
+	Seen     VersionVector `json:"seen,omitempty"`
 	Spaces   int           `json:"spaces"`
 	Gates    int           `json:"gates"`
 	Vehicles []lot.Vehicle `json:"vehicles"`
+}
+
+// A VersionVector tells which changes a node had when it saved a lot. It has the form of "version" in the answer of "status".
+// Only "save" uses it, and files from before 0.8.0 have none.
+type VersionVector map[string]uint64
+
+// UnmarshalJSON keeps whatever is valid and never fails, so that a bad edit can't prevent a lot from loading.
+func (v *VersionVector) UnmarshalJSON(text []byte) error {
+	_ = json.Unmarshal(text, (*map[string]uint64)(v))
+	return nil
 }
 
 // Write streams s to w, taking the vehicles from the iterator instead of s.Vehicles. It fails as soon as it meets a value

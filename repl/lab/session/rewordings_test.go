@@ -245,7 +245,7 @@ func TestRewordingsAreInOrder(t *testing.T) {
 	for _, r := range releases() {
 		versions = append(versions, r.version)
 	}
-	want := []string{"0.6.0", "0.5.0", "0.4.0", "0.3.0", "0.2.0", "0.1.0, third build", "0.1.0, second build", "0.1.0, first build"}
+	want := []string{"0.7.0", "0.6.0", "0.5.0", "0.4.0", "0.3.0", "0.2.0", "0.1.0, third build", "0.1.0, second build", "0.1.0, first build"}
 	if !slices.Equal(versions, want) {
 		t.Errorf("the sections are %q, want %q", versions, want)
 	}
