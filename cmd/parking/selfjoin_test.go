@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,6 +25,36 @@ func TestScriptDoesNotJoinItself(t *testing.T) {
 
 	h.open(24, "--sname", "gary", "--bind", other).expectPrompt("gary")
 	h.run("--sname", "larry", "--join", own, "--join", other, "-c", "await members 2")
+}
+
+// Without the note, nothing shows that the answers may come from an old copy.
+func TestScriptReportsMissingJoinNode(t *testing.T) {
+	const note = "note: the --join node is down"
+	h := newHost(t)
+	own, other := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
+	check := func(when string, wantNotes int, flags ...string) {
+		t.Helper()
+		script := []string{"--sname", "larry", "--data", filepath.Join(h.dir, "data"), "-c", "spaces", "-c", "spaces"}
+		cmd := exec.Command("parking", append(script, flags...)...)
+		cmd.Env = h.env
+		var stderr strings.Builder
+		cmd.Stderr = &stderr
+		stdout, err := cmd.Output()
+		if want := strings.Repeat("100 spaces: 1 taken, 99 free\n", 2); err != nil || string(stdout) != want {
+			t.Errorf("running a script %s: got %q, %v; want %q", when, stdout, err, want)
+		}
+		if got := strings.Count(stderr.String(), note); got != wantNotes {
+			t.Errorf("running a script %s: got %q %d times in %q, want %d", when, note, got, &stderr, wantNotes)
+		}
+	}
+	h.run("--sname", "larry", "--data", filepath.Join(h.dir, "data"), "--bind", own, "-c", "track_entry ONE 1")
+
+	check("on its own --data", 1, "--join", own)
+	check("as the --join node itself", 0, "--join", own, "--bind", own)
+	check("without --join", 0)
+	h.open(24, "--sname", "gary", "--bind", other).expectPrompt("gary")
+	check("with a second --join node that is up", 0, "--join", own, "--join", other)
+	check("beside a neighbour", 1, "--join", own)
 }
 
 // A backup script's --data is only as new as its last run, so it may be older than the saved lot.
