@@ -46,6 +46,27 @@ func TestDumbTerminal(t *testing.T) {
 	larry.expectExit(0)
 }
 
+// An error is wrapped to the window, even as the first command. That width must not stick to the plain prompt, which never
+// measures it for answers.
+func TestTypoWrapsOnlyItsOwnError(t *testing.T) {
+	const typo = "track_entry \"unclosed quote\r"
+	for _, term := range []string{"xterm", "dumb"} {
+		t.Run(term, func(t *testing.T) {
+			larry := newHost(t, "TERM="+term).openScript("stty cols 40; "+windowScript, 24, "--sname", "larry")
+			larry.expectPrompt("larry")
+
+			larry.send(typo)
+			larry.expect(`^error: [^\n]{1,33}\n  \S`)
+			larry.expectPrompt("larry")
+
+			if term == "dumb" {
+				larry.send("help load\r")
+				larry.expect(`"load" does not change vehicles that are in the lot already\. The others`)
+			}
+		})
+	}
+}
+
 // If the operating system cannot poll the terminal, the prompt works without line editing.
 func TestPromptWithoutDeadlines(t *testing.T) {
 	h := newHost(t, "TEST_NO_POLLING=1")

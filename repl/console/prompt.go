@@ -97,8 +97,9 @@ func (e executor) Exec(ctx context.Context, line string) error {
 		}
 		return err
 	case err != nil:
-		c.Shell.Options.Width, _ = WindowSize() // the Shell only measures it for valid commands
-		repl.WriteFailure(err, c.Shell.Options, os.Stdout, os.Stdout)
+		opt := c.Shell.Options      // a copy, because the plain prompt's answers must stay unwrapped
+		opt.Width, _ = WindowSize() // the Shell only measures it for valid commands
+		repl.WriteFailure(err, opt, os.Stdout, os.Stdout)
 		if errors.Is(err, repl.ErrGone) {
 			c.Shell.Return()
 		}
