@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -107,10 +108,14 @@ func findPatch(root, bug string) (path string, err error) {
 	return filepath.Join(dir, bug+".patch"), nil
 }
 
-// goBuild builds the clone at root. It adds no flag that affects compilation, such as -trimpath, so that it can reuse
-// what the user's own builds have cached.
+// goBuild builds the clone at root for this machine. It adds no flag that affects compilation, such as -trimpath, so that it
+// can reuse what the user's own builds have cached.
 func goBuild(ctx context.Context, root, exe string, flags ...string) error {
-	env := []string{"GOWORK=off"} // a go.work above the clone may not list it
+	env := []string{
+		"GOWORK=off",           // a go.work above the clone may not list it
+		"GOOS=" + runtime.GOOS, // the user may be set up to cross-compile
+		"GOARCH=" + runtime.GOARCH,
+	}
 	_, err := os.Stat(filepath.Join(root, "vendor"))
 	if err == nil && isMissingCache(ctx, root, nil, "GOMODCACHE") { // -overlay wants one even if it stays unused
 		env = append(env, "GOMODCACHE="+filepath.Join(filepath.Dir(exe), "modules"))
@@ -120,7 +125,13 @@ func goBuild(ctx context.Context, root, exe string, flags ...string) error {
 	if err != nil && isMissingCache(ctx, root, env, "GOCACHE", "GOMODCACHE") { // Go's own error may blame the overlay
 		return errors.New("building needs Go's caches; set HOME, or both GOCACHE and GOMODCACHE, to a writable directory")
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	if _, err := runIn(ctx, root, nil, exe, "version"); err != nil { // a grader would blame the answer for this
+		return fmt.Errorf("the result doesn't run here (%w); check \"go env -changed\", and that TMPDIR allows programs", err)
+	}
+	return nil
 }
 
 // isMissingCache reports whether Go has no place for one of the caches, which are named by their variables.

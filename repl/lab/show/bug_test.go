@@ -139,6 +139,16 @@ func TestBuildWithBugInAnyClone(t *testing.T) {
 			t.Setenv("GOTOOLCHAIN", "local") // another toolchain would be in the module cache
 			return root
 		}},
+		{"exported GOOS and GOARCH", func(t *testing.T, _, root string) string {
+			t.Setenv("GOOS", "js")
+			t.Setenv("GOARCH", "wasm")
+			return root
+		}},
+		{"GOOS set with go env -w", func(t *testing.T, parent, root string) string {
+			writeSource(t, filepath.Join(parent, "env"), "GOOS=windows\n")
+			t.Setenv("GOENV", filepath.Join(parent, "env"))
+			return root
+		}},
 		{"under another workspace", func(t *testing.T, parent, root string) string {
 			writeSource(t, filepath.Join(parent, "go.work"), "go 1.21\n")
 			return root
@@ -209,6 +219,9 @@ func TestBuildWithBugNamesTheCause(t *testing.T) {
 		{"syntax error", func(t *testing.T) {
 			writeSource(t, "cmd/parking/main.go", "package main\n\nfunc main() {\n")
 		}, "the bug word: exit status 1: # parking/cmd/parking"},
+		{"program that can't run", func(t *testing.T) {
+			writeSource(t, "cmd/parking/main.go", "package main\n\nfunc main() { panic(word) }\n")
+		}, "the result doesn't run here"},
 		{"no build cache", func(t *testing.T) { t.Setenv("GOCACHE", "off") }, "building needs Go's caches"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
