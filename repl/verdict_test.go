@@ -251,3 +251,14 @@ func (f forged) Stored() ([]records.Stored, error) {
 	l.Add(records.Record{Kind: records.Answered, Text: "track_entry", Plate: "GONE", Gate: 1, Host: zed, First: 1, Last: 1, Need: 2, Real: time.Now().Add(-time.Second)})
 	return []records.Stored{{Host: zed, Segments: l.Segments}}, nil
 }
+
+// A partitioned node runs its gates until it notices that it has lost the majority, so a pause isn't the only cause.
+func TestRaftSplitReasonCoversPartitions(t *testing.T) {
+	split := verdict.Check{Name: "gates", Word: "split", Findings: []verdict.Finding{{Level: verdict.Allowed}}}
+
+	got := explainFindings(verdict.Report{Ledger: "raft", Checks: []verdict.Check{split}})
+
+	if want := "because a node that is cut off or paused cannot know"; len(got) != 1 || !strings.Contains(got[0], want) {
+		t.Errorf("explaining a gate that ran on two Raft nodes: got %q, want one reason containing %q", got, want)
+	}
+}

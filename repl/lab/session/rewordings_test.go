@@ -36,6 +36,8 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 			`unknown command learn; did you mean "clear"?`, `unknown command learn; "help" lists the commands`},
 		{`unknown command go; it belongs in a shell, so type "quit" first or use another terminal`,
 			`unknown command go; "help" lists the commands`, `unknown command parking; "help" lists the commands`},
+		{"raft allows this, because a node that is cut off or paused cannot know that another node runs its gate.",
+			"raft allows this, because a paused node cannot know that another node", "crdt allows this, because a paused node"},
 		{"gate 2 is busy, and the request timed out; try again", "gate 2 did not come to it in time; try", "gate 1 did not come"},
 		{"is too slow: a round trip takes 1.2 s, and the limit is 0.5 s", "its answer take 1.2 s, and not 0.5 s at most", "take 0.5 s"},
 		{"99999 is out of range: the number of spaces must be much smaller", "spaces is much smaller", "gates is much smaller"},
