@@ -136,7 +136,8 @@ podDisruptionBudget:
 # So as long as this list is unchanged, the chart replaces the zone constraint with a
 # preferred podAntiAffinity, which it adds to affinity. If you change the list or set
 # affinity.podAntiAffinity (even to {}), both values are used as written; in that case,
-# leave out the zone constraint unless your machines have zones.
+# leave out the zone constraint unless your machines have zones. On the command line, use
+# --set-json 'affinity.podAntiAffinity={}', because --set reads {} as a list.
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname

@@ -41,6 +41,9 @@ func TestInvalidValues(t *testing.T) {
 		{`resources: {limits: {memory: half a gig}}`, "/resources/limits/memory': 'half a gig' does not match pattern"},
 		{`resources: {limits: {memory: 268435456}}`, "/resources/limits/memory': got number, want string"},
 		{`resources: {limits: {gpu: "1"}}`, "additional properties 'gpu' not allowed"},
+		{`affinity: {podAntiAffinity: [""]}`, "/affinity/podAntiAffinity': got array, want null or object"}, // what --set makes of {}
+		{`affinity: {podAffinity: [""]}`, "/affinity/podAffinity': got array, want null or object"},
+		{`affinity: {nodeAffinity: [""]}`, "/affinity/nodeAffinity': got array, want null or object"},
 		{`runAsUser: 0`, "/runAsUser': minimum: got 0, want 1"},
 		{`podDisruptionBudget: {maxUnavailable: 0}`, "/podDisruptionBudget/maxUnavailable': minimum: got 0, want 1"},
 		{`service: {ipFamilies: [IPv5]}`, "/service/ipFamilies/0': value must be one of 'IPv4', 'IPv6'"},
