@@ -73,16 +73,17 @@ func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	}
 }
 
-// Each save finds a file with a change that is still on its way.
+// Each save finds a file with a change that is still on its way. The delay is short enough that a pull can repair a lost
+// push within catchUpTimeout.
 func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
-	for ledger, delay := range map[string]string{"crdt": "1s", "raft": "200ms"} {
+	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
 			dir := t.TempDir()
 			file := filepath.Join(dir, "lot")
 			withCluster(t, func(t *testing.T, l *testCluster) {
 				larry, gary, _ := l.startThree(ledger)
-				larry.mustExec("link larry<>gary delay " + delay)
-				larry.mustExec("link harry<>gary delay " + delay)
+				larry.mustExec("link larry<>gary delay 200ms")
+				larry.mustExec("link harry<>gary delay 200ms")
 
 				for i := range 20 {
 					at := []*terminal{larry, gary}[i%2]
