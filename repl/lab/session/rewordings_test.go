@@ -27,6 +27,11 @@ func checkAnswer(t *testing.T, text string, expected ...string) error {
 	return err
 }
 
+// wordingOf returns an answer as the given release worded it.
+func wordingOf(version, answer string) string {
+	return earlierAnswers(answer)[slices.IndexFunc(releases(), func(r *release) bool { return r.version == version })]
+}
+
 // A session may expect an answer in the words of an earlier release, but only with the right names and numbers.
 func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
@@ -300,7 +305,7 @@ func TestMessagesOfRelease050(t *testing.T) {
 		{`crdt allows this loss. With "set ack 1", a node answers only after another node has the change.`,
 			"crdt allows this loss. After the command set ack 1, a node answers only when another node has the change."},
 	} {
-		if got := earlierAnswers(c[0])[1]; got != c[1] {
+		if got := wordingOf("0.5.0", c[0]); got != c[1] {
 			t.Errorf("got  %s\nwant %s", got, c[1])
 		}
 	}
@@ -326,7 +331,7 @@ func TestRefusalsOfRelease040(t *testing.T) {
 			"a voter that ran without --data had its log only in memory, so a restart does not bring its vote back" + prevent},
 		{"try again in a moment", ", and type status at the others if this lasts"},
 	} {
-		if got := earlierAnswers(c[0] + c[1])[2]; got != c[0] {
+		if got := wordingOf("0.4.0", c[0]+c[1]); got != c[0] {
 			t.Errorf("0.4.0 has said %q, and not %q", c[0], got)
 		}
 	}
@@ -374,7 +379,7 @@ func TestMessagesOfRelease060(t *testing.T) {
 		{"note: kept the old file as lot.bak because it shares no entry with the current lot",
 			"note: kept the old file as lot.bak because it appears to hold a different lot"},
 	} {
-		if got := earlierAnswers(c[0])[0]; got != c[1] {
+		if got := wordingOf("0.6.0", c[0]); got != c[1] {
 			t.Errorf("translating %q:\ngot  %s\nwant %s", c[0], got, c[1])
 		}
 	}
