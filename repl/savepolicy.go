@@ -117,8 +117,8 @@ func (f lotFile) newGuard(head lotfile.Lot, included lotfile.VersionVector) (*sa
 	if err != nil {
 		return nil, err
 	}
-	g := &saveGuard{missing: missing, sample: make(map[entryKey]bool), isNewer: isBehind(included, f.seen)}
-	_, vehicles, err := lotfile.Sample(f.path, sampleSize)
+	seen, vehicles, err := lotfile.Sample(f.path, sampleSize) // another save may have replaced the file since the wait
+	g := &saveGuard{missing: missing, sample: make(map[entryKey]bool), isNewer: isBehind(included, seen)}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -151,15 +151,17 @@ func (g *saveGuard) observe(v lot.Vehicle) {
 
 // decide returns errDoubtful if the old file must stay. Otherwise it returns why the file needs a backup, or "".
 func (g *saveGuard) decide() (backupReason string, err error) {
-	switch {
-	case len(g.missing) > 0:
+	if len(g.missing) > 0 {
 		return "", errDoubtful
-	case g.unrelated != "":
-		return g.unrelated, nil
-	case g.isNewer:
-		return "has changes that this node has missed", nil
 	}
-	return "", nil
+	var reasons []string
+	if g.unrelated != "" {
+		reasons = append(reasons, g.unrelated)
+	}
+	if g.isNewer {
+		reasons = append(reasons, "has changes that this node has missed")
+	}
+	return strings.Join(reasons, " and "), nil
 }
 
 // An entryKey identifies an entry in a way that survives load, which normalizes plates and truncates times.
@@ -184,21 +186,20 @@ const (
 	catchUpInterval = 50 * time.Millisecond
 )
 
-// awaitChangesIn returns the version vector of the saved lot at path, if it has one. It first waits until the node isn't behind
-// that version, or for catchUpTimeout.
-func (c *call) awaitChangesIn(path string) (lotfile.VersionVector, error) {
+// awaitChangesIn waits until the node isn't behind the saved lot at path, or for catchUpTimeout.
+func (c *call) awaitChangesIn(path string) error {
 	seen, _, _ := lotfile.Sample(path, sampleSize) // newGuard deals with a damaged file
 	deadline := time.Now().Add(catchUpTimeout)
 	for len(seen) > 0 && time.Now().Before(deadline) {
 		ours, err := c.queryVersion()
 		if err != nil || !isBehind(ours, seen) {
-			return seen, err
+			return err
 		}
 		if !wait.For(c.ctx, catchUpInterval) {
-			return nil, interruptedError(c.ctx)
+			return interruptedError(c.ctx)
 		}
 	}
-	return seen, nil
+	return nil
 }
 
 // isBehind reports whether two version vectors are from the same lot, and theirs has a change that ours doesn't.

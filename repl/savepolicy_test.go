@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -163,6 +164,49 @@ func TestChangeThatArrivesDuringSave(t *testing.T) {
 			checkFileNames(t, dir, "after saving under "+ledger, want...)
 		})
 	}
+}
+
+// In a small lot, the missed changes can replace every vehicle. The note must not make the newer lot sound merely unrelated.
+func TestNoteGivesBothReasonsForBackup(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "lot")
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, _, harry := l.startThree("crdt")
+		larry.mustExec("partition larry gary | harry")
+		larry.mustExec("track_exit STAYS")
+		larry.mustExec("track_entry NEW 1")
+		larry.mustSave(file, "saved in "+file)
+
+		text, err := harry.save(file)
+
+		want := "because it shares no entry with the current lot and has changes that this node has missed\n"
+		if err != nil || !strings.Contains(text, want) {
+			t.Errorf("saving on the lagging node: got %q, %v; want success and a note ending in %q", text, err, want)
+		}
+	})
+}
+
+func TestSaveKeepsFileThatWasSavedMeanwhile(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "lot")
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, _, harry := l.startThree("raft")
+		larry.mustSave(file, "saved in "+file)
+		larry.mustExec("partition larry gary | harry")
+		var saving sync.WaitGroup
+		larry.mustExec("track_entry NEW 1")
+		saving.Go(func() {
+			if _, err := harry.save(file); err != nil {
+				t.Errorf("saving on the lagging node: got %v, want success", err)
+			}
+		})
+		synctest.Wait() // until harry's read waits for a majority
+		larry.mustSave(file, "2 vehicles saved in "+file)
+		newer := readFiles(t, dir)["lot"]
+
+		saving.Wait()
+
+		checkContent(t, file+".bak", newer)
+	})
 }
 
 func TestInterruptedWaitKeepsFile(t *testing.T) {

@@ -45,7 +45,8 @@ func handleSaveReport(c *call) (answer, error) {
 // versionQuery is an ordinary "status", which nodes of every release answer. The comment marks it for [isSaveProtocol].
 const versionQuery = "status # for save"
 
-// queryVersion returns the node's version vector.
+// queryVersion returns the node's version vector. It omits changes that have arrived after a gap, so a file saved during
+// one protects only what came before it.
 func (c *call) queryVersion() (lotfile.VersionVector, error) {
 	var status struct{ Version lotfile.VersionVector }
 	err := c.query(versionQuery, &status)

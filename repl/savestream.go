@@ -19,7 +19,7 @@ const readStale = "read " + staleOption
 // success. The returned stream has been consumed, but still holds the header fields and the count.
 func (c *call) saveReading(file lotFile, command string) (*readingStream, error) {
 	// "read" doesn't report its version vector, so bracket its snapshot. The old file is compared with the lower bound, and
-	// the new one gets the upper bound. Either way, the worst outcome is a spare backup.
+	// the new one gets the upper bound. Either way, a change that arrives in between can only cause a spare backup.
 	included, err := c.queryVersion()
 	if err != nil {
 		return nil, err
