@@ -78,7 +78,7 @@ func (b *backup) copyToNewFile(path string) error {
 	if err != nil {
 		return err
 	}
-	copyAccess(dst, b.original)
+	copyAccess(dst, b.path, b.original)
 	_, err = io.Copy(dst, src)
 	if err := cmp.Or(err, dst.Sync(), dst.Close()); err != nil {
 		_ = os.Remove(path)

@@ -92,7 +92,7 @@ func createReplacement(path string, permissions fs.FileMode) (f *renameio.Pendin
 	}
 	f, err = createBeside(target, 0o600)
 	if err == nil {
-		copyAccess(f.File, old)
+		copyAccess(f.File, path, old)
 	}
 	return f, target, err
 }
@@ -134,13 +134,14 @@ func createBeside(target string, permissions fs.FileMode) (*renameio.PendingFile
 	return renameio.NewPendingFile(target, renameio.WithTempDir(parentDir(target)), renameio.WithPermissions(permissions))
 }
 
-// copyAccess gives f, a new private file, the group, mode and owner of old. Each step is best effort, since the user may
-// have the right to only some of them, and the file system may support none. The order matters: the mode opens the file to
-// its group, and giving the file away can forfeit the right to change it.
-func copyAccess(f *os.File, old fs.FileInfo) {
+// copyAccess gives f, a new private file, the group, permissions and owner of old, the file at path. Each step is best effort,
+// since the user may have the right to only some of them, and the file system may support none. The order matters: the
+// permissions open the file to its group, and giving the file away can forfeit the right to change it.
+func copyAccess(f *os.File, path string, old fs.FileInfo) {
 	const unchanged = -1
 	stat := old.Sys().(*syscall.Stat_t)
 	_ = f.Chown(unchanged, int(stat.Gid))
+	copyACL(f, path)
 	_ = f.Chmod(old.Mode().Perm())
 	_ = f.Chown(int(stat.Uid), unchanged)
 }

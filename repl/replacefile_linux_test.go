@@ -1,6 +1,8 @@
 package repl
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -90,5 +92,53 @@ func TestReplaceRedirectedOutput(t *testing.T) {
 	}
 	if got, want := readFiles(t, dir), map[string]string{"out": "new"}; !maps.Equal(got, want) {
 		t.Errorf("replacing redirected output: got the files %q, want %q", got, want)
+	}
+}
+
+// aclWithReader encodes a list that lets one named user read a file, but not its group. The file's mode is still 0640.
+func aclWithReader(uid int) []byte {
+	const version, noID = 2, 1<<32 - 1
+	const owner, user, group, mask, others = 0x01, 0x02, 0x04, 0x10, 0x20
+	entries := []struct {
+		Tag, Rights uint16
+		ID          uint32
+	}{{owner, 6, noID}, {user, 4, uint32(uid)}, {group, 0, noID}, {mask, 4, noID}, {others, 0, noID}}
+	acl, _ := binary.Append(binary.LittleEndian.AppendUint32(nil, version), binary.LittleEndian, entries)
+	return acl
+}
+
+// With the mode alone, the first file would open to its group, and the second to the reader that its directory names.
+func TestSaveKeepsAccessControlList(t *testing.T) {
+	const fileACL, defaultACL = "system.posix_acl_access", "system.posix_acl_default"
+	acl := aclWithReader(os.Getuid())
+	for name, c := range map[string]struct {
+		path, attribute string
+		want            []byte
+	}{
+		"list on the file":           {"lot", fileACL, acl},
+		"list only on its directory": {".", defaultACL, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			writeFiles(t, dir, map[string]string{"lot": fileWith(otherVehicle)})
+			testkit.Needs(t, "access control lists", unix.Setxattr(filepath.Join(dir, c.path), c.attribute, acl, 0))
+
+			if _, err := saveSmallLot(t, dir, "lot"); err != nil {
+				t.Fatalf("saving: got %v, want success", err)
+			}
+
+			for _, file := range []string{"lot", "lot.bak"} {
+				got := make([]byte, len(acl))
+				n, err := unix.Getxattr(filepath.Join(dir, file), fileACL, got)
+				if errors.Is(err, unix.ENODATA) {
+					n = 0
+				} else if err != nil {
+					t.Fatal(err)
+				}
+				if !bytes.Equal(got[:n], c.want) {
+					t.Errorf("after saving, %s has the list %q, want %q", file, got[:n], c.want)
+				}
+			}
+		})
 	}
 }
