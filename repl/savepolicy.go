@@ -117,8 +117,8 @@ func (f lotFile) newGuard(head lotfile.Lot, included lotfile.VersionVector) (*sa
 	if err != nil {
 		return nil, err
 	}
-	seen, vehicles, err := lotfile.Sample(f.path, sampleSize) // another save may have replaced the file since the wait
-	g := &saveGuard{missing: missing, sample: make(map[entryKey]bool), isNewer: isBehind(included, seen)}
+	g := &saveGuard{missing: missing, sample: make(map[entryKey]bool), isNewer: isBehind(included, f.seen)}
+	_, vehicles, err := lotfile.Sample(f.path, sampleSize)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -186,9 +186,14 @@ const (
 	catchUpInterval = 50 * time.Millisecond
 )
 
-// awaitChangesIn waits until the node isn't behind the saved lot at path, or for catchUpTimeout.
-func (c *call) awaitChangesIn(path string) error {
+// versionOf returns the version vector of the saved lot at path, if it has one.
+func versionOf(path string) lotfile.VersionVector {
 	seen, _, _ := lotfile.Sample(path, sampleSize) // newGuard deals with a damaged file
+	return seen
+}
+
+// awaitChanges waits until the node isn't behind seen, or for catchUpTimeout.
+func (c *call) awaitChanges(seen lotfile.VersionVector) error {
 	deadline := time.Now().Add(catchUpTimeout)
 	for len(seen) > 0 && time.Now().Before(deadline) {
 		ours, err := c.queryVersion()
