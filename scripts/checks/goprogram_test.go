@@ -62,7 +62,7 @@ func TestGoProgramInManual(t *testing.T) {
 		t.Errorf(`found the "go doc" commands %q, want at least three`, lookups)
 	}
 	for _, command := range lookups {
-		run(command)
+		run(`GOROOT="$(go env GOROOT)" ` + command) // otherwise it lists every indirect module, which needs the network
 	}
 
 	for _, path := range glob(t, repoRoot, "node/example*_test.go") {
