@@ -62,6 +62,10 @@ func (s *sim) chooseName(x *slot) {
 	known := s.knownNames()
 	name, err := n.ChooseName(s.t.Context())
 	s.logf("the computer of %s chooses %q: %v", x.name, name, err)
+	if name != x.name {
+		s.reserved.Store(name, true)
+	}
+	_, isGivenAway := s.reserved.Load(x.name) // another computer can pick a name that the whole cluster has forgotten
 	switch {
 	case err != nil && s.pace != overlapping:
 		s.failf("names", "%s gets no name: %v", x.name, err)
@@ -72,7 +76,7 @@ func (s *sim) chooseName(x *slot) {
 		}
 	case known[name]:
 		s.failf("names", "the computer of %s takes %s from another one that the cluster knew", x.name, name)
-	case known[x.name] || len(n.Stored) > 0 || x == teacher:
+	case !isGivenAway && (known[x.name] || len(n.Stored) > 0 || x == teacher):
 		s.failf("names", "%s returns as %s", x.name, name)
 	}
 }

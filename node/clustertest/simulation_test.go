@@ -93,6 +93,7 @@ type sim struct {
 	lastFull      atomic.Int64 // when a replica was last full, in Unix nanoseconds
 	facts         sync.Map     // set of fact
 	exited        []*testNode
+	reserved      sync.Map // set of names that one slot's computer chose, although they aren't that slot's
 	met           sync.Map // set of [2]lot.Host: the first has seen the second alive
 	reported      sync.Map // [2]lot.Host → the latest crdt.Version that the first heard from the second
 	log           logLines
