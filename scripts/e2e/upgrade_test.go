@@ -273,8 +273,14 @@ func (u *upgrade) wantLot() {
 		if len(isInside) > 0 {
 			u.t.Errorf("%s also has %v", name, isInside)
 		}
-		if verdict := u.must(name, "verdict"); verdict.Get("outcome").Str != "kept" {
-			u.t.Errorf("the verdict of %s is %s", name, verdict)
+		// Right after a restart, a gate can still be moving, and the verdict is inconclusive until it has arrived.
+		var verdict gjson.Result
+		testkit.Poll(testkit.Patience, func() bool {
+			verdict = u.must(name, "verdict")
+			return verdict.Get("outcome").Str != "inconclusive"
+		})
+		if verdict.Get("outcome").Str != "kept" {
+			u.t.Errorf("asking %s for a verdict: got %s, want the outcome \"kept\"", name, verdict)
 		}
 	}
 	u.t.Logf("the lot fits %d answers", len(u.answers))
