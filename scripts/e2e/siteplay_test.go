@@ -107,6 +107,8 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	p.t.Helper()
 	for _, size := range [][2]int64{{390, 844}, {360, 640}, {390, 700}} {
 		p.do(chromedp.EmulateViewport(size[0], size[1]))
+		// The page measures itself in one frame and moves the messages in the next. Until then, a click could miss.
+		evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
 		p.await(fmt.Sprintf("%d x %d: the first screen shows the cars of %d nodes", size[0], size[1], nodes), fmt.Sprintf(`(() => {
 			scrollTo(0, 0);
 			const parts = [...document.querySelectorAll('.vehicle, .message, #headline, #suggestion, #suggestion .primary, #line')];
