@@ -1,5 +1,5 @@
 // The prompt runs commands at a node. It also shows the last command of any user at any node, with its answer.
-import { $, make, setText } from './dom.js';
+import { $, make, onSubmit, setText } from './dom.js';
 
 const LETTER = 10.7; // units; the width of a letter in the prompt
 const FRAME = 27; // letters; the width of the spaces around an answer, of the word "error", and of the button that shows all
@@ -13,12 +13,11 @@ export class Prompt {
     this.answered = null; // the latest command of this page with an answer, until the stream has an event about it
     this.input = $('#line');
     this.input.onkeydown = event => this.browse(event);
-    $('#prompt').onsubmit = event => {
-      event.preventDefault();
+    onSubmit($('#prompt'), () => {
       const line = this.input.value.trim();
       this.input.value = '';
       if (line) this.run(page.controls.speaker, line, { isTyped: true });
-    };
+    });
     $('#answer button').onclick = () => $('#answer').hidePopover();
   }
 

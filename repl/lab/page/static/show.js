@@ -1,6 +1,6 @@
 // The panel of a lesson or a talk. It explains each step before it is played. PageDown or the button goes on, so that a
 // presenter needs no terminal.
-import { $, setText } from './dom.js';
+import { $, onSubmit, setText } from './dom.js';
 import { findMoment } from './moments.js';
 import { isSameStep } from './samestep.js';
 import { renderComing, renderPlayed } from './showsteps.js';
@@ -16,11 +16,10 @@ export class Show {
     this.rewound = null; // the slide whose moment the page has shown; the viewer is then free to leave that moment
     this.hasJumped = false; // whether the button that goes on takes the focus, as soon as the panel shows it
     this.hasMore = false; // whether a part of the slide is below the edge of the panel
-    $('#show').onsubmit = event => {
-      event.preventDefault();
-      if (event.submitter?.value) this.play(event.submitter.value); // a choice
+    onSubmit($('#show'), button => {
+      if (button?.value) this.play(button.value); // a choice
       else this.goOn();
-    };
+    });
     $('#show .back').onclick = () => this.move(-1);
     $('#headings div').onclick = ({ target }) => {
       if (!target.value) return;
