@@ -2,14 +2,10 @@ package main
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
-	"crypto/sha256"
 	"embed"
-	"encoding/json"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -25,9 +21,6 @@ var source embed.FS
 
 // A site maps file paths to their contents.
 type site map[string][]byte
-
-// versionFile identifies the site's program. It also marks a directory as safe to overwrite.
-const versionFile = "version.js"
 
 // build writes the site to dir, which must be new, empty apart from dotfiles, or hold an earlier build.
 func build(ctx context.Context, dir string) error {
@@ -57,6 +50,7 @@ func build(ctx context.Context, dir string) error {
 	if err := s.addPages(); err != nil {
 		return err
 	}
+	s.addUnstarted()
 	s.addProgram(program)
 	if err := s.addLicences(ctx); err != nil { // after addProgram, so that the offline copy omits them
 		return err
@@ -150,27 +144,4 @@ func (s site) addLicences(ctx context.Context) error {
 		return fmt.Errorf("cannot collect the licences: %w; run this command in a clone of parking, with Go and bash installed", err)
 	}
 	return s.addFiles(os.DirFS(dir), "licences")
-}
-
-// addProgram adds the gzipped program and generates version.js and the header of offline.js. Files added later aren't
-// available offline.
-func (s site) addProgram(program []byte) {
-	// Hash everything that can affect a replay.
-	sum := sha256.Sum256(slices.Concat(program, s["clock.js"], s["run.js"], s["wasm_exec.js"]))
-	version := fmt.Sprintf("%.6x", sum)
-	name := "parking-" + version + ".wasm.gz"
-	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; writes to a buffer can't fail
-	_, _ = w.Write(program)
-	_ = w.Close()
-	constants := fmt.Sprintf("const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d]", version, name, packed.Len(), len(program))
-	s[versionFile] = fmt.Appendf(nil, "export %s;\n", constants)
-	names := slices.Sorted(maps.Keys(s))
-	all := sha256.New()
-	for _, name := range names {
-		all.Write(s[name])
-	}
-	files, _ := json.Marshal(names)
-	s["offline.js"] = fmt.Appendf(nil, "%s, FILES = %s; // their hash is %x\n%s", constants, files, all.Sum(nil), s["offline.js"])
-	s[name] = packed.Bytes()
 }

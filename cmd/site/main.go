@@ -10,6 +10,15 @@
 // JavaScript, where clock.js replaces all three. Its virtual clock jumps from timer to timer, so a busy machine can't
 // make a node look dead. To rewind, the page replays the same seed and inputs from the start.
 //
+// # Loading and updates
+//
+//   - versions.go appends ?v=BUILD to the address of every script and style sheet, so they are safe to cache.
+//   - load.js loads each page's main script, and finds the cause if the page can't start.
+//   - download.js caches the program once it has compiled, and refetches a corrupt copy.
+//   - offline.js caches the whole site. It serves scripts from its copy, but asks the server for pages first.
+//
+// A tab that is open during an update may get newer scripts, so keep the messages between pages and workers compatible.
+//
 // # Free play and lessons (static)
 //
 //   - worker.js and run.js run the program in a web worker at the chosen speed.
@@ -18,8 +27,6 @@
 //   - advice.js suggests what to try next, and difference.js sums up how two runs differ.
 //   - rounds/ selects the network messages to draw for each subject, such as elections or gossip.
 //   - rpc.js describes Raft messages in the paper's terms.
-//   - download.js caches the program once it has compiled, and refetches a corrupt copy.
-//   - offline.js caches the whole site. It serves pages with and without .html, because some hosts redirect.
 //
 // # The story (static/story)
 //

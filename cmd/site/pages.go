@@ -14,11 +14,23 @@ import (
 
 var styleLink = regexp.MustCompile(`rel="stylesheet" href="`)
 
+// tabLinks is what free play and the lessons add to the live page's head.
+const tabLinks = `<link rel="stylesheet" href="tab.css">
+<link rel="modulepreload" href="start.js">
+`
+
+// unstarted is what every page says until load.js replaces it, so it remains if no script runs at all. The style sheets
+// hide it for the first few seconds.
+const unstarted = `<noscript>This page needs JavaScript. Turn it on, or add allow-scripts to the frame around the page.</noscript>
+<span>This page’s scripts haven’t started. If your connection is unreliable, reload the page. Otherwise, ask whoever
+published the site whether the server or a Content-Security-Policy blocks load.js.</span>`
+
 // addPages generates play.html and one page per lesson. Each is the live page with its script tag replaced by tab.html.
 func (s site) addPages() error {
 	live := styleLink.ReplaceAllString(string(s["page/index.html"]), "${0}page/")
 	live = strings.Replace(live, `<script type="module" src="main.js"></script>`, `{{template "tab.html" .}}`, 1)
 	live = strings.Replace(live, "</title>", "{{with .Title}}: {{.}}{{end}}</title>", 1)
+	live = strings.Replace(live, `<link rel="icon"`, tabLinks+`<link rel="icon"`, 1)
 	delete(s, "page/index.html")
 	functions := template.FuncMap{"bugOf": func(lesson int) string { return exercise.Of(lesson).Bug }}
 	t := template.Must(template.New("page").Funcs(functions).Parse(live))
@@ -50,4 +62,12 @@ func (s site) addPages() error {
 		s[name] = out.Bytes()
 	}
 	return nil
+}
+
+// addUnstarted puts [unstarted] into every page's status box.
+func (s site) addUnstarted() {
+	const tag = `class="unstarted">`
+	for name, content := range s {
+		s[name] = bytes.Replace(content, []byte(tag), []byte(tag+unstarted), 1)
+	}
 }

@@ -8,7 +8,10 @@ const PLATES = ['BUS', 'JEEP', 'MINI', 'LIMO', 'COUPE', 'TRUCK'];
 const MOST_WHILE_CUT = 5; // vehicles to suggest during one partition; a large lot would never get full
 
 /** For the ledger of a run: the name of the other one, and the address of its free play. */
-export const OTHER = { crdt: { name: 'Raft', address: 'play.html?ledger=raft' }, raft: { name: 'a CRDT', address: 'play.html' } };
+export const OTHER = {
+  crdt: { name: 'Raft', address: 'play.html?ledger=raft#ledger=raft' },
+  raft: { name: 'a CRDT', address: 'play.html' },
+};
 
 const COURSE = { text: 'The course explains how all this works, in ten lessons.', label: 'Take the course', address: 'lesson-1.html' };
 

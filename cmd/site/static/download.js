@@ -3,9 +3,30 @@ import { PROGRAM, PROGRAM_SIZES, VERSION } from './version.js';
 
 const SITE = new URL('.', import.meta.url), ADDRESS = new URL(PROGRAM, SITE);
 
+const EMPTY_MODULE = Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0);
+
+const withAdvice = (cause, advice) => Object.assign(new Error(cause), { advice });
+
+/** Turns an error from downloading or starting the program into a Failure for load.js. */
+export function describeFailure({ message, advice }) {
+  if (!/out of memory|allocat|grow/i.test(message)) return { message, advice };
+  return { message: 'the browser is out of memory', advice: 'Close other tabs and apps, then reload the page.' };
+}
+
+/** Throws if the program couldn't run here anyway. */
+async function checkBrowser() {
+  if (!globalThis.WebAssembly) {
+    throw withAdvice('WebAssembly is turned off in this browser', 'Relax its security settings for this site, or use another browser.');
+  }
+  await WebAssembly.compile(EMPTY_MODULE).catch(() => {
+    throw withAdvice('its Content-Security-Policy forbids WebAssembly', "Ask whoever published the site to add 'unsafe-eval' to script-src.");
+  });
+}
+
 /** Returns the compiled program. Calls report with the share of the file that has arrived. */
 export async function download(report) {
-  // The service worker keeps the other files of the site in the same cache. Only a secure page has caches.
+  await checkBrowser();
+  // The service worker fills this cache, too. Only a secure page has caches.
   const cache = await globalThis.caches?.open(`parking ${SITE} ${VERSION}`).catch(() => null);
   try {
     const stored = await cache?.match(ADDRESS);
@@ -14,7 +35,10 @@ export async function download(report) {
     await cache.delete(ADDRESS).catch(() => {});
   }
   // The browser's HTTP cache can hold a damaged copy, too, so the second attempt goes past it.
-  return fetchAndStore('default', cache, report).catch(() => fetchAndStore('reload', cache, report));
+  return fetchAndStore('default', cache, report).catch(() => {
+    report(0);
+    return fetchAndStore('reload', cache, report);
+  });
 }
 
 /** Fetches and compiles the program. It stores only a file that has compiled. */

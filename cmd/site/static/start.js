@@ -2,6 +2,7 @@
 import { adapt, decode } from './link.js';
 
 export const lesson = Number(document.querySelector('#loading').dataset.lesson);
+const LOADING = 'Loading the page';
 const SETUP = lesson ? { lesson } : { spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
 /** Returns a setup under a ledger. Raft needs disks to outlive a majority of its nodes; the setups of earlier versions have none. */
 export const underLedger = (setup, ledger) => ({ ...setup, ledger, hasDisks: ledger === 'raft' });
@@ -9,23 +10,22 @@ export const newScenario = ({ ledger, ...more } = {}) => ({
   seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: ledger ? underLedger(SETUP, ledger) : { ...SETUP, ...more }, inputs: [],
 });
 
-export const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
-export const early = []; // what the worker reports before the page listens
-worker.onerror = () => showProgress({ failure: 'This browser cannot run the nodes. Use a recent Firefox or Chromium, and open the page from a web server, not from a file.' });
-worker.onmessage = ({ data }) => {
-  showProgress(data);
-  if (early.push(data) === 1) import('./tab.js'); // not earlier, because its many files would delay the download
-};
-
 /** Shows what the worker does, or why it has failed. The box covers the page until the worker reports events. */
-export function showProgress({ task, share, failure }) {
+export function showProgress({ task, share, failure, isDownloading }) {
+  if (document.body.classList.contains('failed')) return;
   const box = document.querySelector('#loading'), bar = box.querySelector('progress');
+  box.classList.toggle('fetching', task === LOADING || !!isDownloading);
   box.hidden = !task && !failure;
   bar.hidden = !!failure;
   if (box.hidden) return;
   box.querySelector('p').textContent = failure ?? task + '…';
   if (share === undefined) bar.removeAttribute('value');
   else bar.value = share;
+}
+
+/** The site's own links repeat ?ledger=raft in the fragment, because some hosts drop the query when they redirect. */
+function restoreQuery() {
+  if (location.hash.startsWith('#ledger=')) history.replaceState(null, '', `?${location.hash.slice(1)}`);
 }
 
 /** Returns a new run. In free play, the address may choose its ledger: play.html?ledger=raft. */
@@ -47,5 +47,29 @@ async function findFirstRun() {
   return history.state?.scenario ? { ...history.state, ...adapt(history.state.scenario, 'run') } : newRun();
 }
 
-export const first = await findFirstRun();
-worker.postMessage({ kind: 'open', number: 0, scenario: first.scenario, program: first.program });
+async function start() {
+  if (!HTMLElement.prototype.showPopover) throw new Error('the panels need popovers'); // load.js blames the browser
+  const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
+  const early = []; // what the worker reports before the page listens
+  const fail = failure => {
+    worker.terminate();
+    showFailure(failure); // see load.js
+  };
+  worker.onerror = () => fail({});
+  worker.addEventListener('message', ({ data }) => { if (data.error) fail(data.error); });
+  worker.onmessage = ({ data }) => {
+    showProgress(data.task || data.failure ? data : { task: LOADING });
+    if (early.push(data) > 1) return;
+    import('./tab.js').catch(error => { // not earlier, because its many files would delay the download
+      console.error(error);
+      fail({});
+    });
+  };
+  restoreQuery();
+  const first = await findFirstRun();
+  worker.postMessage({ kind: 'open', number: 0, scenario: first.scenario, program: first.program });
+  return { worker, early, first };
+}
+
+// If the site is updated while the page loads, newer scripts import this module under a new address, and it runs again.
+export const { worker, early, first } = await (globalThis.parkingStart ??= start());

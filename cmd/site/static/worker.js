@@ -1,7 +1,7 @@
 // Runs the cluster outside the thread of the page, and decides how fast its time passes. The speed changes nothing in
 // the run: it only decides when the page learns what happens.
 import './wasm_exec.js';
-import { download } from './download.js';
+import { describeFailure, download } from './download.js';
 import { Run } from './run.js';
 
 const FRAME = 16; // milliseconds between two reports to the page
@@ -22,7 +22,7 @@ const requests = {
   async open({ scenario, number, program }) {
     run = null;
     latest = number;
-    module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share }));
+    module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share, isDownloading: share < 1 }));
     const next = await Run.start(await module, scenario), { until = 0, inputs } = scenario;
     const awaited = inputs.at(-1)?.kind === 'measure' ? inputs.length : 0;
     while (!next.failure && (next.now < until || !next.replies.has(awaited))) {
@@ -89,6 +89,7 @@ onmessage = async ({ data }) => {
     const more = await requests[data.kind](data);
     if (run) report(run, latest, more);
   } catch (error) {
-    postMessage({ failure: `The nodes cannot run: ${error.message}. Reload the page.` });
+    if (data.kind === 'open') postMessage({ error: describeFailure(error) });
+    else postMessage({ failure: `The nodes cannot run: ${error.message}. Reload the page.` });
   }
 };

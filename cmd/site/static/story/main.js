@@ -87,11 +87,9 @@ function setStatus(sentence) {
   $('#status progress').hidden = true;
 }
 
-function fail(cause) {
+function fail(failure) {
   worker.terminate();
-  document.body.classList.add('failed');
-  setStatus(`The story can’t continue: ${cause}. Reload the page.`);
-  $('#status').hidden = false;
+  showFailure(failure); // see load.js
 }
 
 function addStep(step) {
@@ -105,9 +103,10 @@ function addStep(step) {
 }
 
 const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
-worker.onerror = () => fail('a script is missing, or this browser is too old');
-worker.onmessage = ({ data: { share, step, failure } }) => {
-  if (failure) fail(failure);
+worker.onerror = () => fail({});
+worker.onmessage = ({ data: { share, step, error } }) => {
+  $('#status').classList.toggle('fetching', share < 1);
+  if (error) fail(error);
   else if (step) addStep(step);
   else $('#status progress').value = share;
 };

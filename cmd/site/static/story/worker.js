@@ -1,6 +1,6 @@
 // Downloads the nodes and records the story, outside the thread of the page.
 import '../wasm_exec.js';
-import { download } from '../download.js';
+import { describeFailure, download } from '../download.js';
 import { record } from './recorder.js';
 
 onmessage = async ({ data: { seed } }) => {
@@ -8,6 +8,6 @@ onmessage = async ({ data: { seed } }) => {
     const program = await download(share => postMessage({ share }));
     await record(program, seed, step => postMessage({ step }));
   } catch (error) {
-    postMessage({ failure: error.message });
+    postMessage({ error: describeFailure(error) });
   }
 };

@@ -6,6 +6,8 @@ import { TASKS } from './tasks.js';
 
 // The watchdog counts ticks, not time: a computer that is busy or asleep holds its ticks back along with the worker.
 const TICK = 100, PATIENCE = 40; // milliseconds, and ticks for one call
+const STALL = 100; // ticks that the worker may take to load before the page mentions it
+const CONFIRM = 'Replace my code';
 
 const storage = openStorage(), editor = $('#code');
 let name, worker, watchdog;
@@ -47,20 +49,31 @@ function show(result) {
   if (result && (top < 0 || top > innerHeight / 2)) $('#outcome').scrollIntoView();
 }
 
+/** Reports why the worker hasn't started, unless the learner has moved on by the time load.js knows. */
+async function explainFailedStart(progress) {
+  stopWorker();
+  const sentence = `Your code hasn’t run because ${await diagnose({})}`;
+  if (progress.isConnected) finish({ outcome: 'error', sentence, isBlocked: true });
+}
+
 function attack() {
   finish();
   $('#outcome').ariaBusy = true;
   const progress = create('p', { ariaHidden: true });
   $('#result').append(create('h2', {}, 'Attacking…'), progress);
-  let isJudged = false, suspect, ticks;
+  let isJudged = false, suspect, ticks = 0;
   const end = result => {
     if (!isJudged) return finish(result);
     stopWorker();
     showSizes(result.sizes);
   };
   const fail = sentence => end({ outcome: 'error', sentence });
-  worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
-  worker.onerror = ({ message = 'a script is missing, or this browser is too old' }) => fail(`The attack can’t continue: ${message}.`);
+  try {
+    worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
+  } catch {
+    return explainFailedStart(progress);
+  }
+  worker.onerror = ({ message }) => suspect ? fail(`The attack can’t continue: ${message}.`) : explainFailedStart(progress);
   worker.onmessage = ({ data: { result, verdict, running, calls } }) => {
     if (result) return end(result);
     if (verdict) show(verdict);
@@ -69,20 +82,34 @@ function attack() {
     [suspect, ticks] = [running, 0];
   };
   watchdog = setInterval(() => {
-    if (!suspect || ++ticks < PATIENCE * (isJudged ? 10 : 1)) return; // the measurement passes far larger states
+    if (++ticks === STALL && !suspect) progress.textContent = 'Still waiting for the server. Check your connection.';
+    if (!suspect || ticks < PATIENCE * (isJudged ? 10 : 1)) return; // the measurement passes far larger states
     fail(`${suspect} didn’t finish within ${PATIENCE * TICK / 1000} seconds: look for an infinite loop.`);
   }, TICK);
   worker.postMessage({ name, source: editor.value });
 }
 
+/** A frame without allow-modals declines every dialog at once. There, the button asks for a second click instead. */
+function confirmReset(button, { detail: clicks }) {
+  if (button.textContent === CONFIRM) return clicks < 2; // a double click isn't a decision
+  const asked = performance.now();
+  if (confirm('Replace your code with this task’s starter code?')) return true;
+  if (performance.now() - asked < 100) button.textContent = CONFIRM;
+  return false;
+}
+
+const reset = $('#reset'), resetLabel = reset.textContent;
 editor.oninput = () => { storage[storageKey()] = editor.value; };
 editor.onkeydown = ({ key, ctrlKey, metaKey }) => { if (key === 'Enter' && (ctrlKey || metaKey)) attack(); };
 $('#attack').onclick = attack;
-$('#reset').onclick = () => {
-  if (editor.value !== TASKS[name].first && !confirm('Replace your code with this task’s starter code?')) return;
+reset.onblur = () => { reset.textContent = resetLabel; };
+reset.onclick = event => {
+  if (editor.value !== TASKS[name].first && !confirmReset(reset, event)) return;
+  reset.textContent = resetLabel;
   delete storage[storageKey()];
   showTask();
 };
 addEventListener('hashchange', showTask);
 showTask();
+$('#status')?.remove(); // an older page, from the browser's cache, has none
 navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the page only needs the network again

@@ -16,10 +16,10 @@ export const format = text => text.split('`').map((part, i) => i % 2 ? create('c
 const paragraph = (text, ...more) => create('p', {}, ...format(text), ...more);
 const number = n => n.toLocaleString('en');
 
-function reportError({ sentence, line, call }, name, source) {
+function reportError({ sentence, line, call, isBlocked }, name, source) {
   const quote = (label, text) => create('p', {}, label, create('samp', {}, text.length > 400 ? `${text.slice(0, 400)}…` : text));
   return [
-    create('h2', {}, 'The attack cannot use this code'),
+    create('h2', {}, isBlocked ? 'The attack can’t start' : 'The attack cannot use this code'),
     paragraph(sentence),
     line ? quote(`Line ${line}:`, source.split('\n')[line - 1]?.trim() ?? '') : [],
     call ? quote('The call:', call) : [],

@@ -4,7 +4,20 @@ import { TASKS } from './tasks.js';
 
 const NAMED_CALLS = 500; // most endless loops begin in one of the first calls; to announce all calls would take too long
 
+function canEvaluate() {
+  try {
+    return new Function('return true')();
+  } catch {
+    return false;
+  }
+}
+
 onmessage = ({ data: { name, source } }) => {
+  if (!canEvaluate()) {
+    const sentence = 'This site’s Content-Security-Policy doesn’t let it run your code. ' +
+      "Ask whoever published the site to add `'unsafe-eval'` to `script-src`.";
+    return postMessage({ result: { outcome: 'error', sentence, isBlocked: true } });
+  }
   let calls = 0, lastSign = 0;
   postMessage({ running: 'The code outside of your functions' });
   const onCall = called => {
