@@ -109,6 +109,9 @@ func TestArchive(t *testing.T) {
 	used := regexp.MustCompile(`\b(?:scripts/[a-z]+\.park|deploy/(?:chart\b|[\w.]*(?:yaml|Dockerfile)))|srcset="[^"]+|src="[^"]+`)
 	for _, page := range checkLinks(t, root, "*.md", "docs/*.md", "docs/*/*.md") {
 		for _, path := range used.FindAllString(readFile(t, root, page), -1) {
+			if strings.Contains(path, "://") {
+				continue // on another site
+			}
 			if _, picture, ok := strings.Cut(path, `="`); ok {
 				path = filepath.Join(filepath.Dir(page), picture)
 			}
