@@ -39,18 +39,10 @@ func build(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	s := site{"wasm_exec.js": goSupport}
-	static, _ := fs.Sub(source, "static") // fails only for an invalid name
-	if err := s.addFiles(static, "."); err != nil {
+	s, err := assemble(goSupport)
+	if err != nil {
 		return err
 	}
-	if err := s.addFiles(page.Files(), "page"); err != nil {
-		return err
-	}
-	if err := s.addPages(); err != nil {
-		return err
-	}
-	s.addUnstarted()
 	s.addProgram(program)
 	if err := s.addLicences(ctx); err != nil { // after addProgram, so that the offline copy omits them
 		return err
@@ -70,6 +62,23 @@ func build(ctx context.Context, dir string) error {
 		}
 	}
 	return nil
+}
+
+// assemble returns the site's pages, scripts and style sheets.
+func assemble(goSupport []byte) (site, error) {
+	s := site{"wasm_exec.js": goSupport}
+	static, _ := fs.Sub(source, "static") // fails only for an invalid name
+	if err := s.addFiles(static, "."); err != nil {
+		return nil, err
+	}
+	if err := s.addFiles(page.Files(), "page"); err != nil {
+		return nil, err
+	}
+	if err := s.addPages(); err != nil {
+		return nil, err
+	}
+	s.addUnstarted()
+	return s, nil
 }
 
 // inlined lists the program's hot packages. Inlining is disabled elsewhere, which takes a megabyte off the download.

@@ -28,6 +28,9 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
+// plainHost is a name for 127.0.0.1 that the browser doesn't treat as secure, so its pages get no service worker.
+const plainHost = "classroom.test"
+
 // startBrowser starts Chromium without a window, and ends it with the test. It skips the test if Chromium is missing.
 func startBrowser(t testing.TB) context.Context {
 	t.Helper()
@@ -41,7 +44,7 @@ func startBrowser(t testing.TB) context.Context {
 	testkit.Needs(t, "Chromium (Debian: chromium)", err)
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(testkit.Patience),
 		// The browser can reach only 127.0.0.1, whatever the page or the browser itself asks for.
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
+		chromedp.Flag("host-resolver-rules", "MAP "+plainHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // the sandbox refuses to run as root
 	}

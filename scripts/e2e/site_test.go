@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -29,12 +30,7 @@ const maxSiteSize = 8_000_000
 // The web site runs a cluster in a browser tab.
 func TestSite(t *testing.T) {
 	t.Parallel()
-	builder, dir := filepath.Join(t.TempDir(), "site"), t.TempDir()
-	for _, c := range []*exec.Cmd{exec.Command("go", "build", "-o", builder, "parking/cmd/site"), exec.Command(builder, dir)} {
-		if err := runQuietly(c); err != nil {
-			t.Fatal(err)
-		}
-	}
+	builder, dir := buildSite(t)
 	t.Run("size", func(t *testing.T) {
 		var size int64
 		err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
@@ -88,6 +84,8 @@ func TestSite(t *testing.T) {
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
 	t.Run("write", func(t *testing.T) { testSiteWrite(t, dir) })
 	t.Run("static host", func(t *testing.T) { testSiteOnStaticHost(t, dir) })
+	t.Run("updates", func(t *testing.T) { testSiteUpdates(t, dir) })
+	t.Run("failures", func(t *testing.T) { testSiteFailures(t, dir) })
 
 	// These run last, when the other tests have usually finished. They use virtual time, so they can share the processors.
 	for _, name := range []string{"pictures", "raft", "advice"} {
@@ -96,6 +94,19 @@ func TestSite(t *testing.T) {
 			runNodeTests(t, name+".test.mjs", dir)
 		})
 	}
+}
+
+// buildSite compiles cmd/site with the given flags and runs it. It returns the paths of the builder and the site.
+func buildSite(t *testing.T, flags ...string) (builder, dir string) {
+	t.Helper()
+	builder, dir = filepath.Join(t.TempDir(), "site"), t.TempDir()
+	args := slices.Concat([]string{"build", "-o", builder}, flags, []string{"parking/cmd/site"})
+	for _, c := range []*exec.Cmd{exec.Command("go", args...), exec.Command(builder, dir)} {
+		if err := runQuietly(c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return builder, dir
 }
 
 // The site has the licence of Go and of each library in its program, but the offline copy has none.
@@ -262,7 +273,7 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.await("a reload keeps the run", `observer.node('gary').vehicles.length === 1 && parking.history.faults.size === 1`)
 
 	// The browser needs the server only once.
-	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
+	p.awaitOfflineCopy()
 	if server.Close(); downloads.Load() != 1 {
 		t.Errorf("the browser has downloaded the program %d times", downloads.Load())
 	}

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // A staticHost serves the site as many hosting services do: it redirects lesson-1.html to lesson-1, and lets the browser
@@ -56,6 +58,10 @@ func (h *staticHost) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func testSiteOnStaticHost(t *testing.T, dir string) {
 	t.Run("damaged program", func(t *testing.T) { testDamagedProgram(t, dir) })
 	t.Run("offline", func(t *testing.T) { testOfflineAfterEachPage(t, dir) })
+	t.Run("failing server", func(t *testing.T) { testCopyReplacesFailingServer(t, dir) })
+	t.Run("damaged script", func(t *testing.T) { testDamagedScript(t, dir) })
+	t.Run("rewritten addresses", func(t *testing.T) { testRewrittenAddresses(t, dir) })
+	t.Run("frame", func(t *testing.T) { testSandboxedFrame(t, dir) })
 }
 
 // A first visit to any page stores the whole site, and downloads the program once.
@@ -65,7 +71,7 @@ func testOfflineAfterEachPage(t *testing.T, dir string) {
 		t.Run(page, func(t *testing.T) {
 			server, downloads := serveSite(t, dir, false) // each port has its own caches
 			p := openAddress(t, browser, "the site", server.URL+"/some/where/"+page)
-			p.await("the service worker has all files", `navigator.serviceWorker.controller`)
+			p.awaitOfflineCopy()
 			if server.Close(); downloads.Load() != 1 {
 				t.Errorf("the browser has downloaded the program %d times", downloads.Load())
 			}
@@ -88,12 +94,8 @@ func testDamagedProgram(t *testing.T, dir string) {
 	p.do(chromedp.Reload())
 	p.awaitText("#status", "are real programs")
 
-	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
-	evaluate[bool](p, `(async () => {
-		const cache = await caches.open((await caches.keys())[0]);
-		await cache.put((await cache.keys()).find(request => request.url.endsWith('.gz')), new Response('damaged'));
-		return true;
-	})()`)
+	p.awaitOfflineCopy()
+	p.damageStored(".wasm.gz")
 	p.do(chromedp.Reload())
 	p.awaitText("#status", "are real programs")
 
@@ -105,4 +107,120 @@ func testDamagedProgram(t *testing.T, dir string) {
 	}
 	p.do(chromedp.Navigate(server.URL))
 	p.awaitText("#status", "are real programs")
+}
+
+// damageStored overwrites the one file in the site's caches whose path ends with suffix.
+func (p *tab) damageStored(suffix string) {
+	p.t.Helper()
+	damaged := evaluate[int](p, fmt.Sprintf(`(async () => {
+		let count = 0;
+		for (const name of await caches.keys()) {
+			const cache = await caches.open(name);
+			const request = (await cache.keys()).find(({ url }) => new URL(url).pathname.endsWith(%q));
+			if (!request) continue;
+			await cache.put(request, new Response('damaged', { headers: { 'Content-Type': 'text/javascript' } }));
+			count++;
+		}
+		return count;
+	})()`, suffix))
+	if damaged != 1 {
+		p.t.Fatalf("the browser has stored %d copies of %s, want 1", damaged, suffix)
+	}
+}
+
+func (p *tab) awaitOfflineCopy() {
+	p.t.Helper()
+	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
+}
+
+// The stored copy stands in for a server that is broken or silent, but must not hide a login or a deliberate refusal.
+func testCopyReplacesFailingServer(t *testing.T, dir string) {
+	host := startClassHost(t, dir)
+	p := openSite(t, startBrowser(t), host.secure+"play.html")
+	p.awaitOfflineCopy()
+
+	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
+		host.setFault(replyWith(status))
+		p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
+		p.awaitText("body", http.StatusText(status))
+	}
+	host.setFault(replyWith(http.StatusBadGateway))
+	p.do(chromedp.Navigate(host.secure + "syllabus.html")) // has no copy
+	p.awaitText("body", http.StatusText(http.StatusBadGateway))
+
+	// Silence comes last, because its unanswered requests would hold up later ones.
+	for _, fault := range []hostFault{replyWith(http.StatusServiceUnavailable), staySilent} {
+		host.setFault(fault)
+		p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
+		p.awaitRun()
+	}
+}
+
+// A reload replaces a damaged script, and the repaired copy then works without the server.
+func testDamagedScript(t *testing.T, dir string) {
+	host := startClassHost(t, dir)
+	p := openSite(t, startBrowser(t), host.secure+"play.html")
+	p.awaitOfflineCopy()
+
+	p.damageStored("/page/dom.js")
+	p.reload()
+
+	host.setFault(dropConnection)
+	p.reload()
+}
+
+// rewriteAddresses behaves like npm's serve. It removes .html and the final slash, and drops the query as it redirects.
+func rewriteAddresses(w http.ResponseWriter, r *http.Request) bool {
+	short := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(r.URL.Path, ".html"), "index"), "/")
+	switch {
+	case short != r.URL.Path:
+		http.Redirect(w, r, short, http.StatusMovedPermanently)
+		return true
+	case short == "/course":
+		r.URL.Path += "/"
+	case path.Ext(short) == "":
+		r.URL.Path += ".html"
+	}
+	return false
+}
+
+func testRewrittenAddresses(t *testing.T, dir string) {
+	host := startClassHost(t, dir)
+	host.setFault(rewriteAddresses)
+
+	p := openAddress(t, startBrowser(t), "the site", host.plain)
+	p.awaitText("#status", "are real programs")
+	p.await("the front page has its styles", `getComputedStyle(document.querySelector('nav')).display === 'flex'`)
+
+	evaluate[bool](p, `!document.querySelector('nav a[href="play.html"]').click()`)
+	p.awaitRun()
+	p.leaveBy(func() { evaluate[bool](p, `!document.querySelector('#playraft').click()`) })
+	p.await(`"Play under Raft" starts Raft`, `parking.stream.scenario.setup.ledger === 'raft'`)
+}
+
+// The manual says that a frame only has to allow scripts and its own origin. Such a frame has no forms and no dialogs.
+func testSandboxedFrame(t *testing.T, dir string) {
+	host := startClassHost(t, dir)
+	host.setFault(func(w http.ResponseWriter, r *http.Request) bool {
+		// This header has the same effect as a frame's attribute, and lets the test drive the page directly.
+		w.Header().Set("Content-Security-Policy", "sandbox allow-scripts allow-same-origin")
+		return false
+	})
+
+	p := openSite(t, startBrowser(t), host.plain+"lesson-1.html")
+	p.click("Next")
+	p.await("Next leads to the second slide", `parking.show.slide.shown > 1`)
+
+	p.do(chromedp.Navigate(host.plain + "play.html"))
+	p.awaitRun()
+	p.do(chromedp.Focus(chromedp.ID("line")))
+	p.send("start mary", kb.Enter)
+	p.await("Enter runs the command", `observer.nodes().length === 4`)
+
+	p.do(chromedp.Navigate(host.plain + "write.html"))
+	p.writeCode("// mine")
+	evaluate[bool](p, `!document.querySelector('#reset').click()`)
+	p.await("the first click keeps the code", `document.querySelector('#code').value.includes('// mine')`)
+	p.click("Replace my code")
+	p.await("the second click replaces the code", `!document.querySelector('#code').value.includes('// mine')`)
 }

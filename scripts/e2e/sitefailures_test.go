@@ -1,0 +1,184 @@
+//go:build long
+
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"parking/node/lab/testkit"
+)
+
+var failedFiles = flag.Int("site.files", 4, "how many of each page's files TestSite/failures/files fails; 0 means all")
+
+// A pageKind is a page of the site, with a JavaScript expression that reports whether it works.
+type pageKind struct{ name, file, works string }
+
+const clusterRuns = `globalThis.parking?.stream?.isOpening === false && document.querySelector('#loading').hidden`
+
+var (
+	storyPage  = pageKind{"story", "", `document.querySelector('#status').textContent.includes('are real programs')`}
+	lessonPage = pageKind{"lesson", "lesson-1.html", clusterRuns}
+	playPage   = pageKind{"free play", "play.html", clusterRuns}
+	// write.html only loads its worker for an attack, so the expression starts one.
+	writePage = pageKind{"write", "write.html", `(document.querySelector('#result h2') || document.querySelector('#attack').click(),
+		document.querySelector('[data-outcome=broken]'))`}
+
+	pageKinds = []pageKind{storyPage, lessonPage, playPage, writePage}
+)
+
+// complaint matches what any page says when it can't start.
+const complaint = `(This page can’t run|This page’s scripts haven’t started|The attack can’t start\s+).*`
+
+// awaitOutcome waits until the page works or complains, and returns the complaint, if any.
+func (p *tab) awaitOutcome(kind pageKind) string {
+	p.t.Helper()
+	said := fmt.Sprintf(`(/%s/.exec(document.body.innerText)?.[0] ?? '')`, complaint)
+	p.await("the page works or says what is wrong", said+" || "+kind.works)
+	return evaluate[string](p, said)
+}
+
+func testSiteFailures(t *testing.T, dir string) {
+	t.Run("files", func(t *testing.T) { testFailingFiles(t, dir) })
+	t.Run("settings", func(t *testing.T) { testServerSettings(t, dir) })
+}
+
+// A fileFailure is a way for one file to fail. In want, NAME stands for the file's name.
+type fileFailure struct {
+	name  string
+	fault hostFault
+	once  bool
+	want  string
+}
+
+var fileFailures = []fileFailure{
+	{name: "missing", fault: replyWith(http.StatusNotFound), want: `doesn’t have .*NAME .*upload`},
+	{name: "forbidden", fault: replyWith(http.StatusForbidden), want: `refuses to send .*NAME `},
+	{name: "overloaded", fault: replyWith(http.StatusServiceUnavailable), want: `error 503 for .*NAME.*reload`},
+	{name: "dropped", fault: dropConnection, want: `isn’t responding.*reload`},
+	{name: "overloaded once", fault: replyWith(http.StatusServiceUnavailable), once: true, want: `Reload`},
+}
+
+// only returns a fault that applies the failure to one path.
+func (f fileFailure) only(file string) hostFault {
+	var hasFailed atomic.Bool
+	return func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path != file || f.once && hasFailed.Swap(true) {
+			return false
+		}
+		return f.fault(w, r)
+	}
+}
+
+// Whichever file fails, the page works or gives the cause. Once the server has recovered, a reload must help.
+func testFailingFiles(t *testing.T, dir string) {
+	seed, browser := testkit.Seed(t), startBrowser(t)
+	for _, kind := range pageKinds {
+		t.Run(kind.name, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			files := listFiles(t, browser, dir, kind)
+			random.Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
+			if *failedFiles > 0 {
+				files = files[:min(*failedFiles, len(files))]
+			}
+			for _, file := range files {
+				failure := fileFailures[random.IntN(len(fileFailures))]
+				t.Run(strings.TrimPrefix(file, "/course/")+" "+failure.name, func(t *testing.T) {
+					testFailingFile(t, browser, dir, kind, file, failure)
+				})
+			}
+		})
+	}
+}
+
+// listFiles returns the paths of the scripts, style sheets and programs that a page requests.
+func listFiles(t *testing.T, browser context.Context, dir string, kind pageKind) []string {
+	host := startClassHost(t, dir)
+	p := openAddress(t, browser, "the site", host.plain+kind.file)
+	defer p.close()
+	if said := p.awaitOutcome(kind); said != "" {
+		t.Fatalf("on a healthy server, the page says %q, want it to work", said)
+	}
+	files := slices.DeleteFunc(host.requests(), func(file string) bool { return file == "/course/"+kind.file })
+	if len(files) < 10 {
+		t.Fatalf("the page requested %q, want at least 10 files", files)
+	}
+	return files
+}
+
+func testFailingFile(t *testing.T, browser context.Context, dir string, kind pageKind, file string, failure fileFailure) {
+	host := startClassHost(t, dir) // a new port, so nothing is cached
+	host.setFault(failure.only(file))
+	want := strings.Replace(failure.want, "NAME", regexp.QuoteMeta(path.Base(file)), 1)
+	if path.Base(file) == "load.js" {
+		want = `reload the page.*blocks load\.js` // no script is left to find the cause
+	}
+
+	p := openAddress(t, browser, "the site", host.plain+kind.file)
+	said := p.awaitOutcome(kind)
+
+	if said == "" && failure.once {
+		return
+	}
+	if !regexp.MustCompile(want).MatchString(said) {
+		t.Errorf("the page says %q, want a match for %q", said, want)
+	}
+
+	host.setFault(nil)
+	p.do(chromedp.Reload())
+	if said := p.awaitOutcome(kind); said != "" {
+		t.Errorf("after the server has recovered and a reload, the page says %q, want it to work", said)
+	}
+}
+
+// The policy in the manual must be enough. A reload can't fix a stricter one or a wrong type, so no page may advise that.
+func testServerSettings(t *testing.T, dir string) {
+	policy := func(text string) hostFault { return addHeader("", "Content-Security-Policy", text) }
+	manual := regexp.MustCompile(`default-src .*`).FindString(readRepoFile(t, "docs/site.md"))
+	if manual == "" {
+		t.Fatal("docs/site.md contains no policy, want one that starts with default-src")
+	}
+	browser := startBrowser(t)
+	for _, c := range []struct {
+		name  string
+		fault hostFault
+		want  string // empty if the page must work
+	}{
+		{"the manual's policy", policy(manual), ""},
+		{"no eval", policy("default-src 'self'"), `Content-Security-Policy.*'unsafe-eval'`},
+		{"no workers", policy("worker-src 'none'"), `Content-Security-Policy.*worker-src`},
+		{"no origin", policy("sandbox allow-scripts"), `allow-same-origin`},
+		{"scripts as text", addHeader(".js", "Content-Type", "text/plain"), `as text/plain.*text/javascript`},
+		{"styles as text", addHeader(".css", "Content-Type", "text/plain"), `as text/plain.*text/css`},
+	} {
+		for _, kind := range []pageKind{storyPage, lessonPage, writePage} { // free play loads like a lesson
+			t.Run(c.name+"/"+kind.name, func(t *testing.T) {
+				host := startClassHost(t, dir)
+				host.setFault(c.fault)
+
+				said := openAddress(t, browser, "the site", host.plain+kind.file).awaitOutcome(kind)
+
+				if c.want == "" && said != "" {
+					t.Errorf("the page says %q, want it to work", said)
+				}
+				if !regexp.MustCompile(c.want).MatchString(said) {
+					t.Errorf("the page says %q, want a match for %q", said, c.want)
+				}
+				if strings.Contains(strings.ToLower(said), "reload") {
+					t.Errorf("the page says %q, want no advice to reload", said)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,95 @@
+//go:build long
+
+package e2e
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+func testSiteUpdates(t *testing.T, dir string) {
+	updated := buildUpdatedSite(t)
+	t.Run("reload", func(t *testing.T) { testReloadBringsUpdate(t, dir, updated) })
+	t.Run("while loading", func(t *testing.T) { testUpdateWhileLoading(t, dir, updated) })
+}
+
+// buildUpdatedSite builds a site that differs in one script, which sets the global variable isUpdated.
+func buildUpdatedSite(t *testing.T) (dir string) {
+	const script = "cmd/site/static/tab.js"
+	original, err := filepath.Abs(script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changed, overlay := filepath.Join(t.TempDir(), "tab.js"), filepath.Join(t.TempDir(), "overlay.json")
+	replacements, _ := json.Marshal(map[string]any{"Replace": map[string]string{original: changed}})
+	for name, content := range map[string]string{
+		changed: readRepoFile(t, script) + "globalThis.isUpdated = true;\n",
+		overlay: string(replacements),
+	} {
+		if err := os.WriteFile(name, []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, dir = buildSite(t, "-overlay", overlay)
+	return dir
+}
+
+// writeCode waits for write.html's editor and types text into it.
+func (p *tab) writeCode(text string) {
+	p.t.Helper()
+	p.await("the editor has the starter code", `document.querySelector('#code').value`)
+	p.do(chromedp.Focus(chromedp.ID("code")))
+	p.send(text)
+}
+
+// The host lets the browser keep every file, so only a new address can bring a new script.
+func testReloadBringsUpdate(t *testing.T, dir, updated string) {
+	browser := startBrowser(t)
+	for _, kind := range []string{"plain http", "service worker"} {
+		t.Run(kind, func(t *testing.T) {
+			host := startClassHost(t, dir)
+			host.setFault(addHeader("", "Cache-Control", "max-age=86400"))
+			address := host.plain
+			if kind == "service worker" {
+				address = host.secure
+			}
+			p := openAddress(t, browser, "the site", address+"write.html")
+			p.writeCode("// mine")
+			p.do(chromedp.Navigate(address + "lesson-1.html"))
+			p.awaitRun()
+			if address == host.secure {
+				p.awaitOfflineCopy()
+			}
+
+			host.publish(updated)
+			p.reload()
+
+			p.await("the page runs the updated script", `globalThis.isUpdated`)
+			p.do(chromedp.Navigate(address + "write.html"))
+			p.await("the student's code is still there", `document.querySelector('#code').value.includes('// mine')`)
+		})
+	}
+}
+
+// If the site is updated during the download, the page gets the rest of its scripts from the new build.
+func testUpdateWhileLoading(t *testing.T, dir, updated string) {
+	host := startClassHost(t, dir)
+	host.setFault(func(_ http.ResponseWriter, r *http.Request) bool {
+		if strings.HasSuffix(r.URL.Path, ".gz") {
+			host.publish(updated)
+		}
+		return false
+	})
+
+	p := openSite(t, startBrowser(t), host.plain+"lesson-1.html")
+
+	p.await("the page runs the updated script", `globalThis.isUpdated`)
+	p.playSlide()
+	p.wantClean()
+}
