@@ -98,6 +98,7 @@
 
   /** Waits for the style sheets, and requests the missing ones once more. */
   async function loadStyles() {
+    if (origin === 'null') return; // a file or a sandbox can't inspect them, and won't get far anyway
     while (findMissingStyles().length && document.readyState !== 'complete' && !stallNotice.isConnected) {
       await new Promise(done => setTimeout(done, 10));
     }
