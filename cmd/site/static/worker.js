@@ -1,8 +1,9 @@
 // Runs the cluster outside the thread of the page, and decides how fast its time passes. The speed changes nothing in
 // the run: it only decides when the page learns what happens.
-import './wasm_exec.js';
-import { describeFailure, download } from './download.js';
-import { Run } from './run.js';
+
+// These imports are dynamic because Firefox reports no error when a worker's static import fails.
+const imports = Promise.all([import('./download.js'), import('./run.js'), import('./wasm_exec.js')]);
+imports.catch(reportError);
 
 const FRAME = 16; // milliseconds between two reports to the page
 const SLOWEST = 1 / 1000;
@@ -22,6 +23,7 @@ const requests = {
   async open({ scenario, number, program }) {
     run = null;
     latest = number;
+    const [{ download }, { Run }] = await imports;
     module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share, isDownloading: share < 1 }));
     const next = await Run.start(await module, scenario), { until = 0, inputs } = scenario;
     const awaited = inputs.at(-1)?.kind === 'measure' ? inputs.length : 0;
@@ -89,7 +91,7 @@ onmessage = async ({ data }) => {
     const more = await requests[data.kind](data);
     if (run) report(run, latest, more);
   } catch (error) {
-    if (data.kind === 'open') postMessage({ error: describeFailure(error) });
+    if (data.kind === 'open') postMessage({ error: (await imports)[0].describeFailure(error) });
     else postMessage({ failure: `The nodes cannot run: ${error.message}. Reload the page.` });
   }
 };

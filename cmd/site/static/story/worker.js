@@ -1,9 +1,11 @@
 // Downloads the nodes and records the story, outside the thread of the page.
-import '../wasm_exec.js';
-import { describeFailure, download } from '../download.js';
-import { record } from './recorder.js';
+
+// These imports are dynamic because Firefox reports no error when a worker's static import fails.
+const imports = Promise.all([import('../download.js'), import('./recorder.js'), import('../wasm_exec.js')]);
+imports.catch(reportError);
 
 onmessage = async ({ data: { seed } }) => {
+  const [{ describeFailure, download }, { record }] = await imports;
   try {
     const program = await download(share => postMessage({ share }));
     await record(program, seed, step => postMessage({ step }));

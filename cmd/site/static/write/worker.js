@@ -1,6 +1,7 @@
 // Runs one attack, and shows the page that it is alive. The page ends a worker that falls silent.
-import { attack } from './attack.js';
-import { TASKS } from './tasks.js';
+
+// These imports are dynamic because Firefox reports no error when a worker's static import fails.
+const imports = Promise.all([import('./attack.js'), import('./tasks.js')]);
 
 const NAMED_CALLS = 500; // most endless loops begin in one of the first calls; to announce all calls would take too long
 
@@ -12,7 +13,7 @@ function canEvaluate() {
   }
 }
 
-onmessage = ({ data: { name, source } }) => {
+function run({ name, source }, [{ attack }, { TASKS }]) {
   if (!canEvaluate()) {
     const sentence = 'This site’s Content-Security-Policy doesn’t let it run your code. ' +
       "Ask whoever published the site to add `'unsafe-eval'` to `script-src`.";
@@ -27,4 +28,6 @@ onmessage = ({ data: { name, source } }) => {
     postMessage({ running: 'One of your functions', calls });
   };
   postMessage({ result: attack(TASKS[name], source, onCall, verdict => postMessage({ verdict })) });
-};
+}
+
+onmessage = ({ data }) => imports.then(modules => run(data, modules)).catch(reportError);
