@@ -196,6 +196,12 @@ func testRewrittenAddresses(t *testing.T, dir string) {
 	p.awaitRun()
 	p.leaveBy(func() { evaluate[bool](p, `!document.querySelector('#playraft').click()`) })
 	p.await(`"Play under Raft" starts Raft`, `parking.stream.scenario.setup.ledger === 'raft'`)
+
+	host.setFault(nil)
+	p = openSite(t, startBrowser(t), host.plain+"play.html?ledger=raft")
+	seed := evaluate[int64](p, `parking.stream.scenario.seed`)
+	p.leaveBy(func() { evaluate[bool](p, `!document.querySelector('#playraft').click()`) })
+	p.await(`under Raft, "Play under Raft" keeps the run`, fmt.Sprintf(`parking.stream.scenario.seed === %d`, seed))
 }
 
 // The manual says that a frame only has to allow scripts and its own origin. Such a frame has no forms and no dialogs.

@@ -26,6 +26,8 @@ export function showProgress({ task, share, failure, isDownloading }) {
 /** The site's own links repeat ?ledger=raft in the fragment, because some hosts drop the query when they redirect. */
 function restoreQuery() {
   if (location.hash.startsWith('#ledger=')) history.replaceState(null, '', `?${location.hash.slice(1)}`);
+  const link = document.querySelector('#playraft');
+  if (link.pathname + link.search === location.pathname + location.search) link.hash = ''; // or a click would end this run
 }
 
 /** Returns a new run. In free play, the address may choose its ledger: play.html?ledger=raft. */
