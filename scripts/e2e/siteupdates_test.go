@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -80,9 +81,13 @@ func testReloadBringsUpdate(t *testing.T, dir, updated string) {
 // If the site is updated during the download, the page gets the rest of its scripts from the new build.
 func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	host := startClassHost(t, dir)
+	var workers atomic.Int32
 	host.setFault(func(_ http.ResponseWriter, r *http.Request) bool {
-		if strings.HasSuffix(r.URL.Path, ".gz") {
+		switch {
+		case strings.HasSuffix(r.URL.Path, ".gz"):
 			host.publish(updated)
+		case strings.HasSuffix(r.URL.Path, "/worker.js"):
+			workers.Add(1)
 		}
 		return false
 	})
@@ -92,4 +97,7 @@ func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	p.await("the page runs the updated script", `globalThis.isUpdated`)
 	p.playSlide()
 	p.wantClean()
+	if got := workers.Load(); got != 1 {
+		t.Errorf("after an update during the download, the page has started %d workers, want 1", got)
+	}
 }
