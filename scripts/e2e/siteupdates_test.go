@@ -18,6 +18,7 @@ func testSiteUpdates(t *testing.T, dir string) {
 	updated := buildUpdatedSite(t)
 	t.Run("reload", func(t *testing.T) { testReloadBringsUpdate(t, dir, updated) })
 	t.Run("while loading", func(t *testing.T) { testUpdateWhileLoading(t, dir, updated) })
+	t.Run("during the upload", func(t *testing.T) { testVisitDuringUpload(t, dir, updated) })
 }
 
 // buildUpdatedSite builds a site that differs in one script, which sets the global variable isUpdated.
@@ -99,5 +100,31 @@ func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	p.wantClean()
 	if got := workers.Load(); got != 1 {
 		t.Errorf("after an update during the download, the page has started %d workers, want 1", got)
+	}
+}
+
+// While the pages are still those of the old build, the new service worker must not store them as its own.
+func testVisitDuringUpload(t *testing.T, dir, updated string) {
+	host, oldPages := startClassHost(t, updated), startClassHost(t, dir)
+	host.setFault(func(w http.ResponseWriter, r *http.Request) bool {
+		if !strings.HasSuffix(r.URL.Path, ".html") {
+			return false
+		}
+		w.Header().Set("Cache-Control", "no-store") // the two builds' files may have the same modification time
+		oldPages.ServeHTTP(w, r)
+		return true
+	})
+	p := openSite(t, startBrowser(t), host.secure+"play.html")
+	evaluate[bool](p, `navigator.serviceWorker.register('offline.js').then(found => !!(globalThis.found = found))`)
+	p.await("the installation has ended", `!found.installing`)
+
+	host.setFault(nil)
+	p.reload()
+	p.awaitOfflineCopy()
+
+	host.setFault(dropConnection)
+	p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
+	if said := p.awaitOutcome(lessonPage); said != "" {
+		t.Errorf("offline after a visit during an upload, the page says %q, want it to work", said)
 	}
 }

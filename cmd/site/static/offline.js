@@ -14,9 +14,18 @@ async function storeProgram(cache) {
   await cache.put(PROGRAM, new Response(program));
 }
 
+/** Throws if the server still had files of another build, as it may during an upload. The next visit then installs again. */
+async function checkComplete(cache) {
+  const otherBuild = new RegExp(String.raw`\.(js|css)\?v=(?!${BUILD})[0-9a-f]{12}\b`);
+  for (const file of await cache.matchAll()) {
+    if (otherBuild.test(await file.text())) throw new Error('the server has files of two builds');
+  }
+}
+
 async function install() {
   const cache = await caches.open(CACHE);
   await cache.addAll(Object.keys(FILES).map(file => new Request(file, { cache: 'no-cache' })));
+  await checkComplete(cache);
   await storeProgram(await caches.open(PROGRAM_CACHE));
   await skipWaiting();
 }
