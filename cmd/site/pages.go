@@ -20,9 +20,9 @@ const tabLinks = `<link rel="stylesheet" href="tab.css">
 `
 
 // unstarted is what every page says until load.js replaces it, so it remains if no script runs at all. The style sheets
-// hide it for the first few seconds.
+// hide it at first, in case load.js is merely slow.
 const unstarted = `<noscript>This page needs JavaScript. Turn it on, or add allow-scripts to the frame around the page.</noscript>
-<span>This page’s scripts haven’t started. If your connection is unreliable, reload the page. Otherwise, ask whoever
+<span>This page’s scripts haven’t started. If your connection is poor, wait or reload the page. Otherwise, ask whoever
 published the site whether the server or a Content-Security-Policy blocks load.js.</span>`
 
 // addPages generates play.html and one page per lesson. Each is the live page with its script tag replaced by tab.html.

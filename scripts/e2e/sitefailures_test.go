@@ -52,6 +52,7 @@ func (p *tab) awaitOutcome(kind pageKind) string {
 func testSiteFailures(t *testing.T, dir string) {
 	t.Run("files", func(t *testing.T) { testFailingFiles(t, dir) })
 	t.Run("settings", func(t *testing.T) { testServerSettings(t, dir) })
+	t.Run("blocked download", func(t *testing.T) { testBlockedDownload(t, dir) })
 }
 
 // A fileFailure is a way for one file to fail. In want, NAME stands for the file's name.
@@ -149,6 +150,14 @@ func testServerSettings(t *testing.T, dir string) {
 	if manual == "" {
 		t.Fatal("docs/site.md contains no policy, want one that starts with default-src")
 	}
+	cdn := startClassHost(t, dir)
+	redirectStyles := func(w http.ResponseWriter, r *http.Request) bool {
+		if path.Ext(r.URL.Path) != ".css" {
+			return false
+		}
+		http.Redirect(w, r, cdn.plain+strings.TrimPrefix(r.URL.Path, "/course/"), http.StatusFound)
+		return true
+	}
 	browser := startBrowser(t)
 	for _, c := range []struct {
 		name  string
@@ -156,6 +165,7 @@ func testServerSettings(t *testing.T, dir string) {
 		want  string // empty if the page must work
 	}{
 		{"the manual's policy", policy(manual), ""},
+		{"styles on another host", redirectStyles, ""},
 		{"no eval", policy("default-src 'self'"), `Content-Security-Policy.*'unsafe-eval'`},
 		{"no workers", policy("worker-src 'none'"), `Content-Security-Policy.*worker-src`},
 		{"no origin", policy("sandbox allow-scripts"), `allow-same-origin`},
@@ -180,5 +190,17 @@ func testServerSettings(t *testing.T, dir string) {
 				}
 			})
 		}
+	}
+}
+
+// To a script, a request that a policy has blocked looks just like a dead server.
+func testBlockedDownload(t *testing.T, dir string) {
+	host := startClassHost(t, dir)
+	host.setFault(addHeader("", "Content-Security-Policy", "connect-src 'none'"))
+
+	said := openAddress(t, startBrowser(t), "the site", host.plain+lessonPage.file).awaitOutcome(lessonPage)
+
+	if !strings.Contains(said, "connect-src") {
+		t.Errorf("under connect-src 'none', the page says %q, want it to name that directive", said)
 	}
 }

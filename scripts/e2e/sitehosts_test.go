@@ -61,6 +61,7 @@ func testSiteOnStaticHost(t *testing.T, dir string) {
 	t.Run("failing server", func(t *testing.T) { testCopyReplacesFailingServer(t, dir) })
 	t.Run("damaged script", func(t *testing.T) { testDamagedScript(t, dir) })
 	t.Run("rewritten addresses", func(t *testing.T) { testRewrittenAddresses(t, dir) })
+	t.Run("renamed front page", func(t *testing.T) { testRenamedFrontPage(t, dir) })
 	t.Run("frame", func(t *testing.T) { testSandboxedFrame(t, dir) })
 }
 
@@ -197,11 +198,27 @@ func testRewrittenAddresses(t *testing.T, dir string) {
 	p.leaveBy(func() { evaluate[bool](p, `!document.querySelector('#playraft').click()`) })
 	p.await(`"Play under Raft" starts Raft`, `parking.stream.scenario.setup.ledger === 'raft'`)
 
+	p.do(chromedp.Navigate(host.plain + "index.html#run=damaged"))
+	p.await("the front page forwards an old link to free play", `location.pathname === '/course/play'`)
+
 	host.setFault(nil)
 	p = openSite(t, startBrowser(t), host.plain+"play.html?ledger=raft")
 	seed := evaluate[int64](p, `parking.stream.scenario.seed`)
 	p.leaveBy(func() { evaluate[bool](p, `!document.querySelector('#playraft').click()`) })
 	p.await(`under Raft, "Play under Raft" keeps the run`, fmt.Sprintf(`parking.stream.scenario.seed === %d`, seed))
+}
+
+// An address without a final slash isn't always a directory.
+func testRenamedFrontPage(t *testing.T, dir string) {
+	host := startClassHost(t, dir)
+	host.setFault(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == "/course/welcome" {
+			r.URL.Path = "/course/"
+		}
+		return false
+	})
+
+	openAddress(t, startBrowser(t), "the site", host.plain+"welcome").awaitText("#status", "are real programs")
 }
 
 // The manual says that a frame only has to allow scripts and its own origin. Such a frame has no forms and no dialogs.

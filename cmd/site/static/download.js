@@ -19,7 +19,8 @@ async function checkBrowser() {
     throw withAdvice('WebAssembly is turned off in this browser', 'Relax its security settings for this site, or use another browser.');
   }
   await WebAssembly.compile(EMPTY_MODULE).catch(() => {
-    throw withAdvice('its Content-Security-Policy forbids WebAssembly', "Ask whoever published the site to add 'unsafe-eval' to script-src.");
+    throw withAdvice('its Content-Security-Policy forbids WebAssembly',
+      "Ask whoever published the site to add 'unsafe-eval' to script-src.");
   });
 }
 

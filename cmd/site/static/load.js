@@ -73,8 +73,11 @@
   async function diagnose({ message, advice }) {
     if (advice) return `${message}. ${advice}`;
     if (location.protocol === 'file:') return 'it was opened as a file. Open it from a web server.';
-    if (origin === 'null') return `it is in a sandbox without allow-same-origin. Open it in its own tab, or ${PUBLISHER.toLowerCase()} allow that.`;
+    if (origin === 'null') {
+      return `it is in a sandbox without allow-same-origin. Open it in its own tab, or ${PUBLISHER.toLowerCase()} allow that.`;
+    }
     const problem = await inspect(new URL(location.href), new Set());
+    await new Promise(done => setTimeout(done, 50)); // a blocked request fails before the browser reports the violation
     if (violatedDirective) {
       return `its Content-Security-Policy blocks it (${violatedDirective}). ${PUBLISHER} change the policy as parking’s manual describes.`;
     }
@@ -84,14 +87,17 @@
       `If that doesn’t help, ${PUBLISHER.toLowerCase()} upload it again.`;
   }
 
-  /** Returns the site's style sheets that aren't in effect, whether they have failed or are still on their way. */
-  function findMissingStyles() {
+  /**
+   * Returns the site's style sheets that aren't in effect, whether they have failed or are still on their way.
+   * @param {boolean} trustsUnreadable A sheet is unreadable if it has failed, but also if it was redirected to another origin.
+   */
+  function findMissingStyles(trustsUnreadable = false) {
     const links = /** @type {NodeListOf<HTMLLinkElement>} */ (document.querySelectorAll(`link[rel=stylesheet][href$="${build}"]`));
     return [...links].filter(link => {
       try {
         return !link.sheet || !link.sheet.cssRules.length;
       } catch {
-        return true;
+        return !trustsUnreadable;
       }
     });
   }
@@ -106,10 +112,10 @@
     if (!missing.length) return;
     box.style.cssText = 'position: fixed; z-index: 9; inset: 0; padding: 2rem; background: Canvas; color: CanvasText';
     // Unlike the original, a link that a script has added doesn't keep the browser from showing the page.
-    await Promise.all(missing.map(link => new Promise(done => {
-      link.replaceWith(Object.assign(link.cloneNode(), { onload: done, onerror: done }));
+    await Promise.all(missing.map(link => new Promise((onload, onerror) => {
+      link.replaceWith(Object.assign(link.cloneNode(), { onload, onerror }));
     })));
-    if (findMissingStyles().length) throw new Error('a style sheet is missing');
+    if (findMissingStyles(true).length) throw new Error('a style sheet is missing');
     box.style.cssText = '';
   }
 
@@ -139,7 +145,8 @@
     words.classList.remove('unstarted');
     bar.hidden = false;
     box.classList.add('fetching');
-    stallNotice.textContent = 'The server has sent nothing for a while. Keep waiting, or check your connection and reload the page.';
+    stallNotice.textContent = 'The server has sent nothing for a while. Keep waiting, or check your connection and reload the page. ' +
+      `If it always stops here, ${PUBLISHER.toLowerCase()} upload it again.`;
     noteProgress();
     new PerformanceObserver(noteProgress).observe({ entryTypes: ['resource'] });
     new MutationObserver(noteProgress).observe(bar, { attributes: true });

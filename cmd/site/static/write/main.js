@@ -52,7 +52,7 @@ function show(result) {
 /** Reports why the worker hasn't started, unless the learner has moved on by the time load.js knows. */
 async function explainFailedStart(progress) {
   stopWorker();
-  const sentence = `Your code hasn’t run because ${await diagnose({})}`;
+  const sentence = `Your code hasn’t been tested. This page can’t run: ${await diagnose({})}`;
   if (progress.isConnected) finish({ outcome: 'error', sentence, isBlocked: true });
 }
 
@@ -103,6 +103,7 @@ editor.oninput = () => { storage[storageKey()] = editor.value; };
 editor.onkeydown = ({ key, ctrlKey, metaKey }) => { if (key === 'Enter' && (ctrlKey || metaKey)) attack(); };
 $('#attack').onclick = attack;
 reset.onblur = () => { reset.textContent = resetLabel; };
+reset.onkeydown = event => { if (event.repeat && event.key === 'Enter') event.preventDefault(); }; // or it would confirm itself
 reset.onclick = event => {
   if (editor.value !== TASKS[name].first && !confirmReset(reset, event)) return;
   reset.textContent = resetLabel;
