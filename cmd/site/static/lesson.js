@@ -1,7 +1,7 @@
 // Where a lesson leads: to its exercise, to a task of write.html, to the next lesson, or back to the place at which the
 // learner has broken it.
 import { first, lesson, newScenario } from './start.js';
-import { openStorage } from './storage.js';
+import { Draft } from './draft.js';
 import { $, setText } from './page/dom.js';
 
 const KEY = `parking exercise ${lesson}`;
@@ -19,9 +19,10 @@ function linkTasks() {
 export class Lesson {
   constructor(page) {
     this.page = page;
-    const session = $('#session'), storage = openStorage();
-    session.value = first.isShared && first.scenario.setup.answer || storage[KEY] || session.defaultValue;
-    session.oninput = () => { storage[KEY] = session.value; };
+    const session = $('#session');
+    this.draft = new Draft(session);
+    this.draft.open(KEY, session.defaultValue);
+    if (first.isShared && first.scenario.setup.answer) this.draft.showShared(first.scenario.setup.answer);
     $('#show .forward').before($('#onward'));
     for (const link of document.querySelectorAll('#reading a')) link.target = '_blank';
     $('#check').onclick = () => this.check(session.value);
@@ -36,7 +37,10 @@ export class Lesson {
 
   check(answer) {
     $('#exercise').hidePopover();
-    if (!this.isChecking) this.page.visit.branch();
+    if (!this.isChecking) {
+      this.interrupted = this.page.stream.past;
+      this.page.visit.branch();
+    }
     this.page.goOnFrom(newScenario({ answer }));
   }
 
@@ -46,7 +50,8 @@ export class Lesson {
     if (!this.isChecking) {
       const inputs = past.inputs.filter(input => input.kind === 'next'), last = inputs.pop();
       page.goOnFrom({ ...past, inputs, until: last ? last.at - 1 : 0 });
-    } else if (page.visit.isBranch) history.back();
+    } else if (this.draft.unsaved.size) page.goOnFrom(this.interrupted ?? newScenario()); // going back would reload the page
+    else if (page.visit.isBranch) history.back();
     else page.goOnFrom(newScenario()); // a link has led to the check
   }
 

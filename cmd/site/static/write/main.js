@@ -1,6 +1,6 @@
 // The page. It shows the task that the address names, keeps the learner's code, and lets a worker attack it.
 import { $, create } from '../story/dom.js';
-import { openStorage } from '../storage.js';
+import { Draft } from '../draft.js';
 import { format, report, showSizes } from './report.js';
 import { TASKS } from './tasks.js';
 
@@ -9,10 +9,8 @@ const TICK = 100, PATIENCE = 40; // milliseconds, and ticks for one call
 const STALL = 100; // ticks that the worker may take to load before the page mentions it
 const CONFIRM = 'Replace my code';
 
-const storage = openStorage(), editor = $('#code');
+const editor = $('#code'), draft = new Draft(editor);
 let name, worker, watchdog;
-
-const storageKey = () => `parking write ${name}`;
 
 function showTask() {
   const wanted = location.hash.slice(1).toLowerCase();
@@ -27,7 +25,7 @@ function showTask() {
   $('#small').hidden = !task.smallAnswer;
   $('#small pre').textContent = task.smallAnswer;
   for (const details of document.querySelectorAll('details')) details.open = false;
-  editor.value = storage[storageKey()] || task.first;
+  draft.open(`parking write ${name}`, task.first);
   finish();
 }
 
@@ -99,7 +97,6 @@ function confirmReset(button, { detail: clicks }) {
 }
 
 const reset = $('#reset'), resetLabel = reset.textContent;
-editor.oninput = () => { storage[storageKey()] = editor.value; };
 editor.onkeydown = ({ key, ctrlKey, metaKey }) => { if (key === 'Enter' && (ctrlKey || metaKey)) attack(); };
 $('#attack').onclick = attack;
 reset.onblur = () => { reset.textContent = resetLabel; };
@@ -107,7 +104,7 @@ reset.onkeydown = event => { if (event.repeat && event.key === 'Enter') event.pr
 reset.onclick = event => {
   if (editor.value !== TASKS[name].first && !confirmReset(reset, event)) return;
   reset.textContent = resetLabel;
-  delete storage[storageKey()];
+  draft.save('');
   showTask();
 };
 addEventListener('hashchange', showTask);
