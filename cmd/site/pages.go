@@ -51,8 +51,8 @@ func (s site) addPages() error {
 			"Next":      l.Number + 1,
 			"IsLast":    l.Number == len(lessons),
 			"Title":     l.Title,
-			"Task":      template.HTML(slides.ToHTML(l.Task)),
-			"Reading":   template.HTML(slides.ToHTML(l.Reading)),
+			"Task":      toHTML(l.Task),
+			"Reading":   toHTML(l.Reading),
 			"Beginning": l.Beginning(),
 			"Answer":    l.Answer,
 		})
@@ -62,6 +62,11 @@ func (s site) addPages() error {
 		s[name] = out.Bytes()
 	}
 	return nil
+}
+
+// toHTML renders a lesson's Markdown, and protects its code from a browser's translation.
+func toHTML(markdown string) template.HTML {
+	return template.HTML(strings.ReplaceAll(slides.ToHTML(markdown), "<code", `<code translate="no"`))
 }
 
 // addUnstarted puts [unstarted] into every page's status box.

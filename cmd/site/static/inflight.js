@@ -1,6 +1,6 @@
 // Draws the messages that are on their way. Each is a button, with which the viewer can lose it or hold it back.
 import { placeLabels } from './flightlabels.js';
-import { $, make, setText } from './page/dom.js';
+import { $, make, makeVerbatim, setText } from './page/dom.js';
 import { describeRPC, formatRPC } from './rpc.js';
 
 const GAP = 26, SMALL_GAP = 36; // the least distance between two messages, in units, which are smaller on a phone
@@ -24,7 +24,7 @@ function showRPCs({ parts = [], from, to }) {
   const list = $('#message .rpcs');
   list.replaceChildren();
   for (const part of parts.map(part => ({ ...part, from, to })).filter(describeRPC)) {
-    setText(make('pre', '', list), formatRPC(part));
+    setText(makeVerbatim('pre', '', list), formatRPC(part));
     setText(make('div', '', list), describeRPC(part).meaning);
   }
 }

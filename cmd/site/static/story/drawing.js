@@ -102,7 +102,8 @@ function lotPart(lot, corner) {
   return part(`lot ${lot.name}`, classes('lot', lot.isDead && 'dead', lot.cars.length > lot.spaces && 'overfull'), corner,
     `<rect class="case" width="${WIDTH}" height="${HEIGHT}" rx="20"/>` +
     '<path class="icon" d="M20 17h26v18h-26zM16 41h34"/>' +
-    `<text class="name" x="60" y="39">${escape(lot.name)}</text><text class="room" x="312" y="38">${describeRoom(lot)}</text>` +
+    `<text class="name" x="60" y="39" translate="no">${escape(lot.name)}</text>` +
+    `<text class="room" x="312" y="38">${describeRoom(lot)}</text>` +
     `<rect class="tar" x="8" y="56" width="314" height="186" rx="13"/><path class="lines" d="${lines}"/>`);
 }
 
@@ -119,7 +120,7 @@ function gateParts(lot, [x, y], lots) {
 
 function carParts({ name, spaces, cars, arrival, isDead }, [x, y]) {
   const carPart = ({ plate, colour }, state, place, turn) => part(`car ${name} ${plate}`, classes('car', colour, state, isDead && 'dead'),
-    place, `${SHAPES.car}<text y="15">${escape(plate)}</text>`, turn);
+    place, `${SHAPES.car}<text y="15" translate="no">${escape(plate)}</text>`, turn);
   const parts = cars.map((car, i) => i < spaces
     ? carPart(car, '', [x + ROW.left + (i + .5) * ROW.width / spaces, y + Y.space])
     : carPart(car, 'extra', [x + 140 + (i - spaces) * 104, y + Y.aisle], -87));

@@ -1,5 +1,5 @@
 // The page of the story. It shows the step that the address names, such as #step=5&guess=1, from the worker's recording.
-import { $, create } from './dom.js';
+import { $, create, setText } from './dom.js';
 import { describe, draw } from './drawing.js';
 
 const prefersStills = matchMedia('(prefers-reduced-motion: reduce)');
@@ -47,11 +47,11 @@ function showAddress() {
 }
 
 function showTexts(step, reply) {
-  $('#chapter').textContent = reply?.text ?? step.chapter ?? '';
+  setText($('#chapter'), reply?.text ?? step.chapter ?? '');
   $('#chapter').className = reply ? reply.isRight ? 'right' : 'wrong' : '';
-  $('h1').textContent = step.title;
-  $('#text').textContent = step.text;
-  $('#description').textContent = describe(step.frames.at(-1).picture);
+  setText($('h1'), step.title);
+  setText($('#text'), step.text);
+  setText($('#description'), describe(step.frames.at(-1).picture));
   $('#terminals').hidden = !isLast(step);
 }
 
@@ -83,7 +83,7 @@ function play([{ picture, commands, duration }, ...rest]) {
 }
 
 function setStatus(sentence) {
-  $('#status p').textContent = sentence;
+  setText($('#status p'), sentence);
   $('#status progress').hidden = true;
 }
 

@@ -1,5 +1,5 @@
 // The page. It shows the task that the address names, keeps the learner's code, and lets a worker attack it.
-import { $, create } from '../story/dom.js';
+import { $, create, setText } from '../story/dom.js';
 import { Draft } from '../draft.js';
 import { format, report, showSizes } from './report.js';
 import { TASKS } from './tasks.js';
@@ -89,21 +89,21 @@ function attack() {
 
 /** A frame without allow-modals declines every dialog at once. There, the button asks for a second click instead. */
 function confirmReset(button, { detail: clicks }) {
-  if (button.textContent === CONFIRM) return clicks < 2; // a double click isn't a decision
+  if (button.written === CONFIRM) return clicks < 2; // a double click isn't a decision
   const asked = performance.now();
   if (confirm('Replace your code with this task’s starter code?')) return true;
-  if (performance.now() - asked < 100) button.textContent = CONFIRM;
+  if (performance.now() - asked < 100) setText(button, CONFIRM);
   return false;
 }
 
-const reset = $('#reset'), resetLabel = reset.textContent;
+const reset = $('#reset'), resetLabel = reset.written = reset.textContent;
 editor.onkeydown = ({ key, ctrlKey, metaKey }) => { if (key === 'Enter' && (ctrlKey || metaKey)) attack(); };
 $('#attack').onclick = attack;
-reset.onblur = () => { reset.textContent = resetLabel; };
+reset.onblur = () => setText(reset, resetLabel);
 reset.onkeydown = event => { if (event.repeat && event.key === 'Enter') event.preventDefault(); }; // or it would confirm itself
 reset.onclick = event => {
   if (editor.value !== TASKS[name].first && !confirmReset(reset, event)) return;
-  reset.textContent = resetLabel;
+  setText(reset, resetLabel);
   draft.save('');
   showTask();
 };

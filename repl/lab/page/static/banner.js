@@ -1,5 +1,5 @@
 // The top of the page: the headline, the time of the moment shown, and a notice when the page is not live any more.
-import { $, make, setText } from './dom.js';
+import { $, makeVerbatim, setText } from './dom.js';
 import { describeChanges, describeWay } from './spread.js';
 import { clock, duration } from './words.js';
 
@@ -47,9 +47,12 @@ export class Banner {
     notice.replaceChildren(`Not live since ${clock(stream.now).slice(0, 8)}: ${reason}`);
     const others = [...history.nodes.values()].filter(node => node.name !== info.node && node.now.state === 'up' && node.now.page);
     others.forEach((node, i) => {
-      if (!node.now.page.includes('?key=')) return notice.append(i ? ' or ' : ' For another page, type ', `"parking ui ${node.name}"`);
+      if (!node.now.page.includes('?key=')) {
+        notice.append(i ? ' or ' : ' For another page, type ');
+        return setText(makeVerbatim('span', '', notice), `"parking ui ${node.name}"`);
+      }
       notice.append(i ? ' or ' : ' Switch to the page served by ');
-      Object.assign(make('a', '', notice), { href: node.now.page, textContent: node.name });
+      Object.assign(makeVerbatim('a', '', notice), { href: node.now.page, textContent: node.name });
     });
   }
 }

@@ -1,5 +1,5 @@
 // A car from above, with its nose to the right and its plate on the roof. lots.css gives it its size and its colours.
-import { make } from './dom.js';
+import { make, makeVerbatim } from './dom.js';
 
 const SHAPE = `<svg viewBox="0 0 100 46" preserveAspectRatio="none" aria-hidden="true">
   <path class="tyres" d="M13 0h16v46H13zM69 0h16v46H69z"/>
@@ -15,7 +15,7 @@ const PROPORTION = 2.2; // of its length to its width
 export function makeCar(plate, parent) {
   const car = make('button', 'vehicle', parent);
   car.innerHTML = SHAPE;
-  make('b', '', car).textContent = plate;
+  makeVerbatim('b', '', car).textContent = plate;
   make('i', '', car);
   make('small', '', car);
   car.style.setProperty('--length', Math.max(6, plate.length));

@@ -1,6 +1,6 @@
 // The selected node, and the buttons. Each button shows the command that does the same.
 import { findActions } from './actions.js';
-import { $, make, setText } from './dom.js';
+import { $, make, makeVerbatim, setText } from './dom.js';
 import { setNameLabel } from './namelabel.js';
 
 export class Controls {
@@ -48,12 +48,12 @@ export class Controls {
     while (bar.children.length < actions.length) {
       const button = make('button', '', bar);
       make('b', '', button);
-      make('code', '', button);
+      makeVerbatim('code', '', button);
     }
     actions.forEach(({ label, node, line, isOff }, i) => {
       const button = bar.children[i];
-      setNameLabel(button.firstChild, label, this.page.rows.names);
-      setText(button.lastChild, line);
+      setNameLabel(button.querySelector('b'), label, this.page.rows.names);
+      setText(button.querySelector('code'), line);
       button.setAttribute('aria-disabled', !!isOff); // a disabled button would lose the focus
       button.onclick = () => {
         if (isOff) return;

@@ -1,4 +1,6 @@
 // Short ways to find, make and change elements of the page.
+const QUOTED_COMMAND = /(“[a-z\d].*?”)/; // a quoted label begins with a capital
+
 export const $ = selector => document.querySelector(selector);
 
 export const make = (tag, className, parent) => {
@@ -8,7 +10,20 @@ export const make = (tag, className, parent) => {
   return element;
 };
 
-export const setText = (element, text) => { if (element.textContent !== text) element.textContent = text; };
+/** Like make, for text that a browser's translation must leave alone: commands, answers, plates and names. */
+export const makeVerbatim = (tag, className, parent) => Object.assign(make(tag, className, parent), { translate: false });
+
+/** Compares with the last text that it wrote, because a browser's translation changes the one in the element. */
+export function setText(element, text) {
+  const isSame = (element.written ?? element.textContent) === text;
+  element.written = text;
+  if (isSame) return;
+  element.replaceChildren();
+  String(text ?? '').split(QUOTED_COMMAND).forEach((part, i) => {
+    if (i % 2) makeVerbatim('span', '', element).append(part);
+    else if (part) element.append(part);
+  });
+}
 
 /** Calls handle with the button that submits a form. A frame without allow-forms gets the button's click, but no submit event. */
 export function onSubmit(form, handle) {

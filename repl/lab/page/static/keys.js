@@ -1,5 +1,5 @@
 // What the keys do. The same table makes the help that the ? key opens.
-import { $, make } from './dom.js';
+import { $, make, makeVerbatim } from './dom.js';
 
 /** Returns the keys for each action, a text for the help, and a function. cutter.js and show.js handle keys without one. */
 const keys = page => [
@@ -24,7 +24,7 @@ export function listenToKeys(page) {
   const table = keys(page), help = $('#keys');
   for (const [names, text] of table) {
     const term = make('dt', '', help);
-    for (const name of names) make('kbd', '', term).textContent = NAMES[name] ?? name;
+    for (const name of names) makeVerbatim('kbd', '', term).textContent = NAMES[name] ?? name;
     make('dd', '', help).textContent = text;
   }
   $('#guide p').hidden = !page.info.faults;

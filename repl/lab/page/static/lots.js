@@ -1,6 +1,6 @@
 // Shows each node's copy of the lot. Vehicles that only some nodes have are in colour.
 import { chooseColumns, makeCar, sizeCars } from './car.js';
-import { make, setText } from './dom.js';
+import { make, makeVerbatim, setText } from './dom.js';
 import { setNameLabel } from './namelabel.js';
 import { isUp } from './nodehistory.js';
 import { MOST_SPACES, Spaces, choosePlates, describeVehicle } from './spaces.js';
@@ -24,7 +24,7 @@ export class Lots {
   card(name, parent) {
     const root = make('section', 'lot', parent), header = make('header', '', root);
     const card = {
-      root, count: make('b', '', header), digest: make('span', 'hex', header),
+      root, count: make('b', '', header), digest: makeVerbatim('span', 'hex', header),
       area: make('div', 'spaces', root), more: make('div', 'more', root), reason: make('p', 'reason', root), vehicles: new Map(),
     };
     card.rest = make('div', 'rest', card.area);
@@ -127,6 +127,7 @@ function renderBoxes(element, boxes, layout) {
 
 function makeBox({ style, letters, tip }, parent) {
   const element = make('div', style, parent);
+  if (element.matches('.plate, .dot, .member .caption')) element.translate = false;
   if (letters) element.style.setProperty('--letters', letters);
   return Object.assign(element, tip && { tip, tabIndex: -1 }); // a tap shows the tip by moving the focus
 }

@@ -1,24 +1,25 @@
 // One-line labels that mention a node, such as "follows larry".
-import { make } from './dom.js';
+import { makeVerbatim } from './dom.js';
 
 const SHORTEST_LABEL = 8; // letters of a name that a phone always has room for
 
 /**
  * Sets a label's text. If the label is too narrow, the stylesheet clips the start of a pod's name in it and keeps the other words.
- * @param {HTMLElement} label
+ * @param {HTMLElement & {written?: string}} label
  * @param {string} text
  * @param {string[]} names the nodes that the text may mention
  */
 export function setNameLabel(label, text, names) {
   const mentioned = [...text.matchAll(/[\w-]+/g)].filter(word => names.includes(word[0]) && keepsEnd(word[0], names));
   const [longest] = mentioned.sort((a, b) => b[0].length - a[0].length); // another node may be called "2", as in "sees 2 of 3"
-  if (label.textContent === text && label.classList.contains('naming') === !!longest) return;
+  if (label.written === text && label.classList.contains('naming') === !!longest) return;
+  label.written = text; // see setText
   label.classList.toggle('naming', !!longest);
   if (!longest) {
     label.textContent = text;
     return;
   }
-  const name = make('span', 'mention keep-end');
+  const name = makeVerbatim('span', 'mention keep-end');
   name.textContent = longest[0];
   label.replaceChildren(text.slice(0, longest.index), name, text.slice(longest.index + longest[0].length));
 }

@@ -98,6 +98,7 @@ export class Rows {
     for (const { name, members } of this.rows) {
       const row = this.all.get(name), view = at(name), { text, isOdd } = describeState(view, name, watched, position);
       setText(row.name, members.length > 1 ? `${members.length} nodes` : name);
+      row.name.translate = members.length > 1;
       row.name.style.setProperty('--length', row.name.textContent.length);
       row.root.title = members.length > 1 ? members.join(', ') : '';
       row.root.classList.toggle('dead', view?.state === 'dead');

@@ -186,7 +186,7 @@ export class Show {
     $('#show .guess').hidden = !prediction;
     setText($('#show .outcome'), (outcome && failures ? `${failures} of ${steps} steps failed. ` : '') + (outcome ?? ''));
     renderComing($('#show .next'), slide);
-    if (section) setText($('#show .next'), `Next part: ${section}`);
+    if (section) $('#show .next').textContent = `Next part: ${section}`;
     $('#show .next').classList.toggle('section', !!section);
     if (isNew) $('#show .explanation').scrollTop = 0;
     this.fit();
@@ -238,5 +238,6 @@ function renderHTML(element, html) {
   if (element.source === html) return false;
   element.source = element.innerHTML = html;
   for (const link of element.querySelectorAll('a')) link.target = '_blank';
+  for (const code of element.querySelectorAll('code')) code.translate = false;
   return true;
 }

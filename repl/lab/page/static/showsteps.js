@@ -24,6 +24,7 @@ export function renderComing(element, { node, command, then = '' }) {
 
 /** Shows a step as a line at a prompt, with its answer. */
 function renderStep(element, { node, command, answer = '', failure }) {
+  element.translate = false;
   make('span', '', element).textContent = node ? node + '> ' : '';
   renderCells(make('b', '', element), command.split(/(?<= )/));
   const text = (failure || answer).trimEnd(); // a failure contains the answer

@@ -1,4 +1,4 @@
-import { make, setText } from './dom.js';
+import { make, makeVerbatim, setText } from './dom.js';
 
 const MARGIN = 8; // pixels between the tip and the edge of the window
 
@@ -9,7 +9,7 @@ export class Tip {
     this.root.hidden = true;
     this.what = make('b', '', this.root);
     this.more = make('span', '', this.root);
-    this.command = make('code', '', this.root);
+    this.command = makeVerbatim('code', '', this.root);
   }
 
   /** Shows texts below a place in the window, or above if there is no room below. */
