@@ -42,11 +42,13 @@ export class Lesson {
       this.page.visit.branch();
     }
     this.page.goOnFrom(newScenario({ answer }));
+    this.page.show.hasJumped = true; // the button that has opened the exercise disappears
   }
 
   /** Returns to the last slide that the learner has seen. After an early end, it repeats the lesson without the learner's commands. */
   resume() {
     const { page } = this, { past } = page.stream;
+    page.show.hasJumped = true;
     if (!this.isChecking) {
       const inputs = past.inputs.filter(input => input.kind === 'next'), last = inputs.pop();
       page.goOnFrom({ ...past, inputs, until: last ? last.at - 1 : 0 });

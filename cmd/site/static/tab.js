@@ -133,7 +133,7 @@ class TabPage extends Page {
     this.companion.render();
     // Messages and some buttons disappear after their use. The keyboard must not lose its place then.
     const isLost = (!focused.isConnected || focused.hidden) && [focused, document.body].includes(document.activeElement);
-    if (isLost) $('#pause').focus({ preventScroll: true });
+    if (isLost) $(focused.closest('#show') ? '#show .explanation' : '#pause').focus({ preventScroll: true });
   }
 }
 

@@ -1,6 +1,7 @@
 // Cuts the network between two nodes: drag from the name of one node to the name of the other. By keyboard: press C on
 // a node, choose the other one with the arrow keys, and press Enter. The command is shown before it runs.
 import { $, setText } from './dom.js';
+import { shortcutOf } from './keyboard.js';
 
 const stage = $('#stage'), SVG = 'http://www.w3.org/2000/svg';
 const nodeAt = event => document.elementFromPoint(event.clientX, event.clientY)?.closest('.node')?.dataset.node;
@@ -26,6 +27,7 @@ export class Cutter {
       if (this.from) this.finish();
     });
     addEventListener('pointercancel', () => this.cancel());
+    stage.addEventListener('focusout', () => this.pointer || this.cancel()); // or it would take the next control's keys
     addEventListener('keydown', event => this.press(event), { capture: true });
   }
 
@@ -71,7 +73,7 @@ export class Cutter {
   /** Handles the keys before the rest of the page does, because the arrow keys and Enter mean something else there. */
   press(event) {
     const node = event.target.closest?.('.node')?.dataset.node;
-    if (!this.from && !(event.key === 'c' && node && this.page.info.faults)) return;
+    if (!this.from && !(node && shortcutOf(event) === 'c' && this.page.info.faults)) return;
     const others = this.page.rows.names.filter(name => name !== (this.from ?? node));
     const step = { ArrowUp: -1, ArrowLeft: -1, ArrowDown: 1, ArrowRight: 1 }[event.key];
     if (event.key === 'Escape') this.cancel();

@@ -1,5 +1,6 @@
 // What the keys do. The same table makes the help that the ? key opens.
 import { $, make, makeVerbatim } from './dom.js';
+import { shortcutOf, wasClicked } from './keyboard.js';
 
 /** Returns the keys for each action, a text for the help, and a function. cutter.js and show.js handle keys without one. */
 const keys = page => [
@@ -28,16 +29,14 @@ export function listenToKeys(page) {
     make('dd', '', help).textContent = text;
   }
   $('#guide p').hidden = !page.info.faults;
-  // A click leaves the focus on its button, but the viewer means Space to pause. Only in a session does Space go on.
-  let clicked = null;
-  addEventListener('pointerdown', event => { clicked = event.target.closest('#show') ? null : event.target.closest('button'); });
   addEventListener('keydown', event => {
-    if (event.key === 'Tab') clicked = null;
-    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || document.querySelector(':popover-open')) return;
-    if (event.key === ' ' && event.target === clicked) clicked.blur();
-    else if ([' ', 'Enter'].includes(event.key) && event.target.matches('button, a')) return; // they press it
-    if (event.target.matches('input')) return;
-    const action = table.find(([names]) => names.includes(event.key))?.[2];
+    const key = shortcutOf(event), { target } = event;
+    if (event.defaultPrevented || document.querySelector(':popover-open')) return;
+    // A click leaves the focus on its button, but the viewer means Space to pause. Only in a session does Space go on.
+    if (key === ' ' && wasClicked(target) && !target.closest('#show')) target.blur();
+    else if ([' ', 'Enter'].includes(key) && target.matches('button, a, select')) return; // they press it
+    if (target.matches('input')) return;
+    const action = table.find(([names]) => names.includes(key))?.[2];
     if (!action) return;
     event.preventDefault();
     action(event);

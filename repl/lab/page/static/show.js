@@ -1,6 +1,7 @@
 // The panel of a lesson or a talk. It explains each step before it is played. PageDown or the button goes on, so that a
 // presenter needs no terminal.
 import { $, onSubmit, setText } from './dom.js';
+import { shortcutOf } from './keyboard.js';
 import { findMoment } from './moments.js';
 import { isSameStep } from './samestep.js';
 import { renderComing, renderPlayed } from './showsteps.js';
@@ -38,7 +39,7 @@ export class Show {
   }
 
   press(event) {
-    if (!this.slides.length || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (!this.slides.length || !shortcutOf(event)) return;
     const isChoice = /^[1-9]$/.test(event.key) && this.isAsking && !event.target.matches('input, textarea');
     if (event.key === 'PageDown') event.repeat || this.goOn(); // a key that is held down plays one step
     else if (event.key === 'PageUp') this.move(-1);
