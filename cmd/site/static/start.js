@@ -10,6 +10,8 @@ export const newScenario = ({ ledger, ...more } = {}) => ({
   seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: ledger ? underLedger(SETUP, ledger) : { ...SETUP, ...more }, inputs: [],
 });
 
+let announced; // the text in the box, which is a live region
+
 /** Shows what the worker does, or why it has failed. The box covers the page until the worker reports events. */
 export function showProgress({ task, share, failure, isDownloading }) {
   if (document.body.classList.contains('failed')) return;
@@ -18,7 +20,8 @@ export function showProgress({ task, share, failure, isDownloading }) {
   box.hidden = !task && !failure;
   bar.hidden = !!failure;
   if (box.hidden) return;
-  box.querySelector('p').textContent = failure ?? task + '…';
+  const text = failure ?? task + '…';
+  if (text !== announced) box.querySelector('p').textContent = announced = text;
   if (share === undefined) bar.removeAttribute('value');
   else bar.value = share;
 }
