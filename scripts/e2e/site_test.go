@@ -97,7 +97,7 @@ func TestSite(t *testing.T) {
 }
 
 // buildSite compiles cmd/site with the given flags and runs it. It returns the paths of the builder and the site.
-func buildSite(t *testing.T, flags ...string) (builder, dir string) {
+func buildSite(t testing.TB, flags ...string) (builder, dir string) {
 	t.Helper()
 	builder, dir = filepath.Join(t.TempDir(), "site"), t.TempDir()
 	args := slices.Concat([]string{"build", "-o", builder}, flags, []string{"parking/cmd/site"})
@@ -135,7 +135,7 @@ func runNodeTests(t *testing.T, file, dir string) {
 
 // serveSite serves the files of the site below a path, as a plain web server does. With unpacks, it makes the browser
 // unpack the program, as some servers do. downloads counts the requests for the program.
-func serveSite(t *testing.T, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
+func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
 	downloads = new(atomic.Int32)
 	files := http.StripPrefix("/some/where", http.FileServer(http.Dir(dir)))
 	s = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

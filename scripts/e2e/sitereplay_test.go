@@ -100,3 +100,26 @@ func (p *tab) wantDiagram(after string) {
 			(parking.mode !== 'live' || lines.some(({ ink }) => ink > 0));
 	})()`)
 }
+
+// BenchmarkReplay measures how long a tab takes to replay ten minutes of free play, with a command every 30 seconds.
+func BenchmarkReplay(b *testing.B) {
+	const minutes = 10
+	_, dir := buildSite(b)
+	server, _ := serveSite(b, dir, false)
+	browser := startBrowser(b)
+	for _, ledger := range []string{"crdt", "raft"} {
+		b.Run(ledger, func(b *testing.B) {
+			p := openSite(b, browser, server.URL+"/some/where/play.html?ledger="+ledger)
+			for b.Loop() {
+				evaluate[any](p, fmt.Sprintf(`parking.stream.open({
+					seed: 1, setup: parking.stream.scenario.setup, until: %[1]d * 60e6,
+					inputs: Array.from({ length: 2 * %[1]d }, (_, i) =>
+						({ kind: 'command', at: 15e6 + i * 30e6, node: 'larry', line: i %% 2 ? 'track_exit BUS' : 'track_entry BUS 1' })),
+				})`, minutes))
+				p.awaitRun()
+				p.await("every command has succeeded", fmt.Sprintf(`parking.history.commands.filter(c => c.ok).length === %d`, 2*minutes))
+			}
+			b.ReportMetric(b.Elapsed().Seconds()/float64(b.N*minutes), "s/minute")
+		})
+	}
+}
