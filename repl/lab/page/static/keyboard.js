@@ -5,11 +5,11 @@ const NON_LATIN = /^[^\p{Script=Latin}\p{Script=Common}]/u;
 /** @type {WeakSet<Element>} the controls that the viewer has clicked since the last press of Tab */
 let clicked = new WeakSet();
 
-addEventListener('pointerdown', ({ target }) => {
+document.addEventListener('pointerdown', ({ target }) => {
   const control = /** @type {Element} */ (target).closest('button, select');
   if (control) clicked.add(control);
 });
-addEventListener('keydown', ({ key }) => { if (key === 'Tab') clicked = new WeakSet(); });
+document.addEventListener('keydown', ({ key }) => { if (key === 'Tab') clicked = new WeakSet(); });
 
 /**
  * Reports whether a control has the focus only because it was clicked. The viewer's keys are then meant for the page.
