@@ -1,0 +1,153 @@
+//go:build long
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+)
+
+// A draftEditor is one of the places where students type their work.
+type draftEditor struct{ page, selector, key string }
+
+var (
+	mergeEditor    = draftEditor{"write.html#count", "#code", "parking write count"}
+	exerciseEditor = draftEditor{"lesson-1.html", "#session", "parking exercise 1"}
+)
+
+func testSiteDrafts(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	for name, e := range map[string]draftEditor{"merge": mergeEditor, "exercise": exerciseEditor} {
+		t.Run(name+" in two tabs", func(t *testing.T) { testDraftInTwoTabs(t, browser, startClassHost(t, dir).plain, e) })
+	}
+	t.Run("start again in another tab", func(t *testing.T) { testResetInAnotherTab(t, browser, startClassHost(t, dir).plain) })
+	t.Run("full storage", func(t *testing.T) { testDraftWithFullStorage(t, browser, startClassHost(t, dir).plain) })
+	t.Run("blocked storage", func(t *testing.T) { testDraftWithBlockedStorage(t, browser, startClassHost(t, dir).plain) })
+	t.Run("link", func(t *testing.T) { testDraftFromLink(t, browser, startClassHost(t, dir).plain) })
+}
+
+// open opens the editor in a new tab, which counts its storage events in the variable heard.
+func (e draftEditor) open(t *testing.T, browser context.Context, home string) *tab {
+	t.Helper()
+	p := openAddress(t, browser, "the site", home+e.page)
+	if e == exerciseEditor {
+		p.awaitRun()
+	}
+	p.await("the editor has its text", fmt.Sprintf(`document.querySelector(%q).value`, e.selector))
+	evaluate[any](p, `globalThis.heard = 0; addEventListener('storage', () => heard++)`)
+	return p
+}
+
+// write replaces the editor's text as a student would.
+func (e draftEditor) write(p *tab, text string) {
+	p.t.Helper()
+	evaluate[any](p, fmt.Sprintf(`(editor => {
+		editor.closest('[popover]')?.showPopover();
+		editor.focus();
+		editor.select();
+	})(document.querySelector(%q))`, e.selector))
+	p.send(text)
+}
+
+func (e draftEditor) want(p *tab, after, want string) {
+	p.t.Helper()
+	if got := evaluate[string](p, fmt.Sprintf(`document.querySelector(%q).value`, e.selector)); got != want {
+		p.t.Errorf("after %s, the editor shows %q, want %q", after, got, want)
+	}
+}
+
+func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e draftEditor) {
+	older, newer := e.open(t, browser, home), e.open(t, browser, home)
+
+	e.write(newer, "an hour of work")
+	older.await("the older tab has heard of the change", `heard === 1`)
+	e.want(older, "a change in the newer tab", "an hour of work")
+
+	evaluate[any](older, `performance.now = () => 0`) // the student never pauses
+	e.write(older, "half a sentence")
+	newer.await("the newer tab has heard of the change", `heard === 1`)
+	evaluate[any](newer, fmt.Sprintf(`localStorage[%q] = 'the newest text'`, e.key))
+	older.await("the older tab has heard of the second change", `heard === 2`)
+	e.want(older, "a change in another tab while the student types", "half a sentence")
+
+	evaluate[any](older, fmt.Sprintf(`['blur', 'focus'].forEach(type =>
+		document.querySelector(%q).dispatchEvent(new Event(type)))`, e.selector))
+	e.want(older, "leaving the editor and returning", "the newest text")
+}
+
+func testResetInAnotherTab(t *testing.T, browser context.Context, home string) {
+	older, newer := mergeEditor.open(t, browser, home), mergeEditor.open(t, browser, home)
+	mergeEditor.write(newer, "an hour of work")
+	older.await("the older tab has heard of the change", `heard === 1`)
+
+	evaluate[any](newer, `confirm = () => true; document.querySelector('#reset').click()`)
+
+	older.await("the older tab has heard of the reset", `heard === 2`)
+	mergeEditor.want(older, `"Start again" in another tab`, "an hour of work")
+}
+
+func testDraftWithFullStorage(t *testing.T, browser context.Context, home string) {
+	p := mergeEditor.open(t, browser, home)
+	mergeEditor.write(p, "short")
+	evaluate[any](p, `for (let size = 2 ** 22; size >= 1; size /= 2) try { localStorage[size] = 'x'.repeat(size); } catch {}
+		globalThis.warnings = 0;
+		new MutationObserver(changes => warnings += changes.length).observe(document.querySelector('#work'), { childList: true })`)
+
+	const text = "a text that no longer fits into the storage"
+	mergeEditor.write(p, text)
+	p.send("!")
+
+	p.awaitText("[role=alert]", "can’t save your work")
+	if got := evaluate[int](p, `warnings`); got != 1 {
+		t.Errorf("after two edits with full storage, the page added or removed its warning %d times, want 1", got)
+	}
+	for _, task := range []string{"list", "count"} {
+		evaluate[any](p, fmt.Sprintf(`location.hash = %q`, task))
+		p.await("the page shows the task "+task, `document.querySelector('#tasks [aria-current]').hash === location.hash`)
+	}
+	mergeEditor.want(p, "a visit to another task", text+"!")
+
+	evaluate[any](p, `localStorage.clear()`)
+	mergeEditor.write(p, "it fits again")
+	p.await("the warning has gone", `!document.querySelector('[role=alert]')`)
+	p.wantClean()
+}
+
+// "Resume the lesson" normally reloads the page, which would lose the text.
+func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home string) {
+	p := openAddress(t, browser, "the site", "about:blank")
+	p.do(call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
+		Source: `Object.defineProperty(window, 'localStorage', { get() { throw new DOMException('denied', 'SecurityError'); } })`,
+	}), chromedp.Navigate(home+exerciseEditor.page))
+	p.awaitRun()
+	p.playSlide()
+	shown := evaluate[int](p, `parking.show.slide.shown`)
+
+	exerciseEditor.write(p, "start larry")
+	p.awaitText("#exercise [role=alert]", "can’t save your work")
+	p.click("Check my session")
+	p.awaitText("#practise:not([hidden])", "Change my session") // it moves the other buttons
+	p.click("Resume the lesson")
+
+	p.await("the lesson is back at its slide", fmt.Sprintf(`!parking.companion.isChecking && parking.show.slide?.shown === %d`, shown))
+	exerciseEditor.want(p, "resuming the lesson", "start larry")
+	p.wantClean()
+}
+
+func testDraftFromLink(t *testing.T, browser context.Context, home string) {
+	p := exerciseEditor.open(t, browser, home)
+	exerciseEditor.write(p, "start gary")
+	p.click("Check my session")
+	p.await("the check has ended", `parking.show.slide?.outcome`)
+	link := home + exerciseEditor.page + p.linkOfAnotherVersion()
+	exerciseEditor.write(p, "my own work")
+
+	p = p.replace(browser, link)
+
+	exerciseEditor.want(p, "opening a link to a check", "start gary")
+	p.awaitText("#exercise [role=alert]", "it replaces the one that you saved")
+}
