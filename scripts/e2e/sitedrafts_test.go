@@ -60,6 +60,13 @@ func (e draftEditor) want(p *tab, after, want string) {
 	}
 }
 
+func (e draftEditor) wantStored(p *tab, after, want string) {
+	p.t.Helper()
+	if got := evaluate[string](p, fmt.Sprintf(`localStorage[%q]`, e.key)); got != want {
+		p.t.Errorf("after %s, the storage has %q, want %q", after, got, want)
+	}
+}
+
 func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e draftEditor) {
 	older, newer := e.open(t, browser, home), e.open(t, browser, home)
 
@@ -85,9 +92,13 @@ func testResetInAnotherTab(t *testing.T, browser context.Context, home string) {
 	older.await("the older tab has heard of the change", `heard === 1`)
 
 	evaluate[any](newer, `confirm = () => true; document.querySelector('#reset').click()`)
-
 	older.await("the older tab has heard of the reset", `heard === 2`)
-	mergeEditor.want(older, `"Start again" in another tab`, "an hour of work")
+	mergeEditor.write(newer, "a fresh start")
+
+	older.awaitText("[role=alert]", "isn’t being saved")
+	mergeEditor.want(older, `"Start again" and an edit in another tab`, "an hour of work")
+	mergeEditor.write(older, "an hour and a minute")
+	mergeEditor.wantStored(older, "an edit in the tab that was left behind", "a fresh start")
 }
 
 func testDraftWithFullStorage(t *testing.T, browser context.Context, home string) {
@@ -144,10 +155,12 @@ func testDraftFromLink(t *testing.T, browser context.Context, home string) {
 	p.click("Check my session")
 	p.await("the check has ended", `parking.show.slide?.outcome`)
 	link := home + exerciseEditor.page + p.linkOfAnotherVersion()
+	shared := openSite(t, browser, link)
+
 	exerciseEditor.write(p, "my own work")
 
-	p = p.replace(browser, link)
-
-	exerciseEditor.want(p, "opening a link to a check", "start gary")
-	p.awaitText("#exercise [role=alert]", "it replaces the one that you saved")
+	shared.awaitText("#exercise [role=alert]", "isn’t being saved")
+	exerciseEditor.want(shared, "an edit in the student's own tab", "start gary")
+	exerciseEditor.write(shared, "start gary harry")
+	exerciseEditor.wantStored(shared, "an edit of the link's session", "my own work")
 }

@@ -104,7 +104,7 @@ reset.onkeydown = event => { if (event.repeat && event.key === 'Enter') event.pr
 reset.onclick = event => {
   if (editor.value !== TASKS[name].first && !confirmReset(reset, event)) return;
   setText(reset, resetLabel);
-  draft.save('');
+  draft.forget();
   showTask();
 };
 addEventListener('hashchange', showTask);
