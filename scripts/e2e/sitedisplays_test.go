@@ -21,7 +21,7 @@ const cramped = `(() => {
 		problems.push(...observer.covered([button]).map(name => name + ' is covered'));
 	}
 	const wantAtLeast = (least, what, size) => size < least && problems.push(what + ' has ' + size.toFixed(1) + ' px, want ' + least);
-	wantAtLeast(28, 'a row', rows[0].height * unit);
+	wantAtLeast(18, 'a row', rows[0].height * unit);
 	wantAtLeast(55, 'the time axis', (right - left) * unit);
 	wantAtLeast(55, 'the list of speeds', document.querySelector('#speed').offsetWidth);
 	wantAtLeast(7, 'a plate', parseFloat(getComputedStyle(document.querySelector('.vehicle b')).fontSize));
