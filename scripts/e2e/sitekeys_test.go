@@ -52,6 +52,14 @@ func testPanelsKeepKeys(p *tab) {
 		p.awaitFocus("#openmenu")
 	}
 
+	p.enterVehicle("BUS")
+	p.focus("#goback")
+	p.send(kb.Enter)
+	p.focus("#moments li button")
+	p.send(kb.Enter)
+	p.awaitRun()
+	p.awaitFocus("#time button")
+
 	evaluate[any](p, `parking.show.jump(parking.show.slide.slides + 1)`)
 	p.await("the lesson is over", `parking.show.slide?.outcome`)
 	p.focus("#practise")

@@ -133,7 +133,7 @@ class TabPage extends Page {
     this.companion.render();
     // Messages and some buttons disappear after their use. The keyboard must not lose its place then.
     const isLost = (!focused.isConnected || focused.hidden) && [focused, document.body].includes(document.activeElement);
-    if (isLost) $(focused.closest('#show') ? '#show .explanation' : '#pause').focus({ preventScroll: true });
+    if (isLost) $('#pause').focus({ preventScroll: true });
   }
 }
 
@@ -157,7 +157,7 @@ page.stream.listen();
 
 $('#speed').onchange = () => page.changeSpeed($('#speed').value);
 $('#step').onclick = () => page.stepToMessage();
-$('#moments').onbeforetoggle = () => listMoments(page);
+$('#moments').onbeforetoggle = ({ newState }) => { if (newState === 'open') listMoments(page); };
 $('#menu .keys').onclick = ({ target }) => { if (target.matches('button')) $('#menu').hidePopover(); };
 $('#again').onclick = () => page.startAgain();
 $('#comparison').ontoggle = ({ newState }) => {
