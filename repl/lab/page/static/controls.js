@@ -73,7 +73,7 @@ export class Controls {
     if (!isShown || this.shownVerdict === verdict) return;
     this.shownVerdict = verdict;
     box.replaceChildren();
-    const checks = make('div', '', box);
+    const checks = makeVerbatim('div', '', box);
     for (const check of verdict.checks) {
       const element = make('div', 'check ' + check.level, checks);
       make('span', '', element).textContent = check.name;
