@@ -88,6 +88,7 @@ func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e dr
 
 func testResetInAnotherTab(t *testing.T, browser context.Context, home string) {
 	older, newer := mergeEditor.open(t, browser, home), mergeEditor.open(t, browser, home)
+	starter := evaluate[string](older, `document.querySelector('#code').value`)
 	mergeEditor.write(newer, "an hour of work")
 	older.await("the older tab has heard of the change", `heard === 1`)
 
@@ -99,6 +100,9 @@ func testResetInAnotherTab(t *testing.T, browser context.Context, home string) {
 	mergeEditor.want(older, `"Start again" and an edit in another tab`, "an hour of work")
 	mergeEditor.write(older, "an hour and a minute")
 	mergeEditor.wantStored(older, "an edit in the tab that was left behind", "a fresh start")
+	evaluate[any](older, `confirm = () => true; document.querySelector('#reset').click()`)
+	mergeEditor.want(older, `"Start again" in the tab that was left behind`, starter)
+	mergeEditor.wantStored(older, `"Start again" in the tab that was left behind`, "a fresh start")
 }
 
 func testDraftWithFullStorage(t *testing.T, browser context.Context, home string) {
@@ -156,11 +160,15 @@ func testDraftFromLink(t *testing.T, browser context.Context, home string) {
 	p.await("the check has ended", `parking.show.slide?.outcome`)
 	link := home + exerciseEditor.page + p.linkOfAnotherVersion()
 	shared := openSite(t, browser, link)
-
 	exerciseEditor.write(p, "my own work")
-
 	shared.awaitText("#exercise [role=alert]", "isn’t being saved")
 	exerciseEditor.want(shared, "an edit in the student's own tab", "start gary")
+
+	shared.reload()
+	shared.awaitText("#exercise [role=alert]", "it replaces the one that you saved")
 	exerciseEditor.write(shared, "start gary harry")
-	exerciseEditor.wantStored(shared, "an edit of the link's session", "my own work")
+
+	exerciseEditor.wantStored(shared, "an edit of the link's session", "start gary harry")
+	p.awaitText("#exercise [role=alert]", "isn’t being saved")
+	exerciseEditor.want(p, "an edit of the link's session in another tab", "my own work")
 }

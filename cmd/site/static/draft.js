@@ -1,11 +1,21 @@
 // Keeps an editor's text in the browser's storage, and in step with the other tabs that edit it.
 //
-// Tabs normally take turns editing one text, so each shows the newest version. A text forks if it came with a link, or if another
-// tab has started again. Neither version may then replace the other, so the fork is saved only if nothing else is.
+// Tabs normally take turns editing one text, so each shows the newest version. A tab stops following the others once it holds a
+// text that the storage doesn't have. From then on, it won't overwrite what they save either.
 
 const TYPING = 2000; // milliseconds after a keystroke in which another tab can't replace the text
-const REFUSED = 'This browser can’t save your work. Copy it somewhere else before you reload, go back or leave this page.';
-const CONFLICT = 'This text isn’t being saved, because it would replace other work of yours. Copy it if you want to keep it.';
+const WARNINGS = {
+  refused: 'This browser can’t save your work. Copy it somewhere else before you reload, go back or leave this page.',
+  outdated: 'Another tab has saved a newer text, so this one isn’t being saved. To keep it, copy it, reload the page and paste it.',
+  shared: 'This text came with the link. If you edit it, it replaces the one that you saved.',
+};
+
+/**
+ * @typedef {object} Unsaved a text that only this tab has
+ * @property {string} text
+ * @property {string | null} base the stored text that it may replace
+ * @property {string} [warning]
+ */
 
 /** @type {(key: string) => string | null} */
 function read(key) {
@@ -31,7 +41,7 @@ export class Draft {
   key = '';
   /** @type {string | null} what the storage held when this tab last read or wrote it */
   known = null;
-  /** @type {Map<string, {text: string, isFork: boolean}>} by key: the texts that only this tab has */
+  /** @type {Map<string, Unsaved>} by key */
   unsaved = new Map();
   typedAt = -Infinity;
   warned = '';
@@ -44,16 +54,16 @@ export class Draft {
     this.warning.setAttribute('role', 'alert');
     editor.addEventListener('input', () => this.save());
     editor.addEventListener('blur', () => { this.typedAt = -Infinity; });
+    window.addEventListener('storage', ({ url }) => this.catchUp({ isFromLink: url.includes('#run=') }));
     // A page misses storage events while it's in the back/forward cache, so it also checks when the student returns.
-    addEventListener('storage', () => this.catchUp());
     document.addEventListener('visibilitychange', () => this.catchUp());
     editor.addEventListener('focus', () => this.catchUp());
   }
 
-  /** Whether saving the text would destroy an unrelated one. */
-  get isInConflict() {
-    const { text, isFork } = this.unsaved.get(this.key) ?? {}, stored = read(this.key);
-    return !!isFork && !!stored && stored !== text;
+  /** Whether another tab has saved a text since this one stopped following. */
+  get isOutdated() {
+    const own = this.unsaved.get(this.key), stored = read(this.key);
+    return !!own && !!stored && stored !== own.base && stored !== own.text;
   }
 
   /**
@@ -68,42 +78,51 @@ export class Draft {
     this.updateWarning();
   }
 
-  /** @param {string} text to show in place of the student's own, such as the session in a link */
-  fork(text) {
-    if (this.editor.value !== text) this.editor.value = text;
-    this.unsaved.set(this.key, { text, isFork: true });
+  /** @param {string} text from a link. It isn't stored until the student edits it. */
+  showShared(text) {
+    const hidesWork = ![text, this.editor.defaultValue].includes(this.editor.value);
+    this.editor.value = text;
+    this.unsaved.set(this.key, { text, base: this.known, warning: hidesWork ? WARNINGS.shared : '' });
     this.updateWarning();
   }
 
   save() {
-    const text = this.editor.value, isFork = this.isInConflict;
+    const { key, editor: { value: text } } = this, own = this.unsaved.get(key);
     this.typedAt = performance.now();
-    if (!isFork && write(this.key, text)) this.unsaved.delete(this.key);
-    else this.unsaved.set(this.key, { text, isFork });
-    this.known = read(this.key);
+    if (own && this.isOutdated) own.text = text;
+    else if (write(key, text)) this.unsaved.delete(key);
+    else this.unsaved.set(key, { text, base: read(key), warning: WARNINGS.refused });
+    this.known = read(key);
     this.updateWarning();
   }
 
-  /** Discards the text in the editor. */
+  /** Discards this tab's text, but not a newer one from another tab. */
   forget() {
-    if (!this.isInConflict) write(this.key, null);
+    if (this.isOutdated) {
+      this.unsaved.set(this.key, { text: '', base: null });
+      return;
+    }
+    write(this.key, null);
     this.unsaved.delete(this.key);
   }
 
-  /** Shows the text that another tab has stored in the meantime. */
-  catchUp() {
-    const stored = read(this.key), isTyping = performance.now() - this.typedAt < TYPING;
-    if (this.unsaved.has(this.key)) this.updateWarning();
-    else if (stored === null && this.known) this.fork(this.editor.value); // this may be the last copy
-    else if (stored && stored !== this.known && !isTyping) this.editor.value = this.known = stored;
+  /** Shows the text that another tab has stored in the meantime, unless it's unrelated to this one, which may be the last copy. */
+  catchUp({ isFromLink = false } = {}) {
+    const { key, editor } = this, stored = read(key), isTyping = performance.now() - this.typedAt < TYPING;
+    if (stored !== this.known && !this.unsaved.has(key)) {
+      const isUnrelated = stored === null || isFromLink;
+      if (isUnrelated && this.known) this.unsaved.set(key, { text: editor.value, base: null });
+      else if (stored && !isTyping) editor.value = this.known = stored;
+    }
+    this.updateWarning();
   }
 
   updateWarning() {
-    const isRefused = [...this.unsaved.values()].some(({ isFork }) => !isFork);
-    const sentence = this.isInConflict ? CONFLICT : isRefused ? REFUSED : '';
+    const sentence = this.isOutdated ? WARNINGS.outdated : [...this.unsaved.values()].find(own => own.warning)?.warning ?? '';
     if (this.warned === sentence) return;
     this.warned = this.warning.textContent = sentence;
-    if (sentence) this.editor.after(this.warning);
+    if (sentence) this.editor.before(this.warning);
     else this.warning.remove();
+    this.warning.scrollIntoView({ block: 'nearest' });
   }
 }

@@ -22,7 +22,7 @@ export class Lesson {
     const session = $('#session');
     this.draft = new Draft(session);
     this.draft.open(KEY, session.defaultValue);
-    if (first.isShared && first.scenario.setup.answer) this.draft.fork(first.scenario.setup.answer);
+    if (first.isShared && first.scenario.setup.answer) this.draft.showShared(first.scenario.setup.answer);
     $('#show .forward').before($('#onward'));
     for (const link of document.querySelectorAll('#reading a')) link.target = '_blank';
     $('#check').onclick = () => this.check(session.value);
