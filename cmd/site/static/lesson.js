@@ -48,7 +48,6 @@ export class Lesson {
   /** Returns to the last slide that the learner has seen. After an early end, it repeats the lesson without the learner's commands. */
   resume() {
     const { page } = this, { past } = page.stream;
-    page.show.hasJumped = true;
     if (!this.isChecking) {
       const inputs = past.inputs.filter(input => input.kind === 'next'), last = inputs.pop();
       page.goOnFrom({ ...past, inputs, until: last ? last.at - 1 : 0 });
