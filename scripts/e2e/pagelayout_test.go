@@ -86,15 +86,21 @@ func TestLayoutOfShow(t *testing.T) {
 	p.wantClean()
 }
 
+// resize sets the size of the window, and waits until the page has adapted to it.
+func (p *tab) resize(size [2]int64) {
+	p.t.Helper()
+	p.do(chromedp.EmulateViewport(size[0], size[1]))
+	p.await("the window has its size", fmt.Sprintf("innerWidth === %d && innerHeight === %d", size[0], size[1]))
+	// The page notices its new size in the first frame, and redraws in the second.
+	evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
+}
+
 // checkLayout checks at each size of the window that nothing lies on the buttons of the page and that all texts fit, and
 // then the page's accessibility.
 func (p *tab) checkLayout(situation string) {
 	p.t.Helper()
 	for _, size := range windowSizes {
-		p.do(chromedp.EmulateViewport(size[0], size[1]))
-		p.await("the window has its size", fmt.Sprintf("innerWidth === %d && innerHeight === %d", size[0], size[1]))
-		// The page notices its new size in the first frame, and draws itself again in the second one.
-		evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
+		p.resize(size)
 		if !evaluate[bool](p, `observer.nodes().every(({ name }) => observer.isInWindow('.lot[data-node="' + name + '"]'))`) {
 			p.t.Errorf("%s, %d x %d: the first screen does not show all lots", situation, size[0], size[1])
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
 )
 
 // smallWindows are a laptop at 150% zoom, phones on their side, an upright tablet, and the narrowest phone.
@@ -61,10 +60,7 @@ func testSiteDisplays(t *testing.T, dir string) {
 func (p *tab) checkWindows(sizes [][2]int64, problems string) {
 	p.t.Helper()
 	for _, size := range sizes {
-		p.do(chromedp.EmulateViewport(size[0], size[1]))
-		p.await("the window has its size", fmt.Sprintf("innerWidth === %d && innerHeight === %d", size[0], size[1]))
-		// The page notices its new size in the first frame, and redraws in the second.
-		evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
+		p.resize(size)
 		for _, problem := range evaluate[[]string](p, problems) {
 			p.t.Errorf("at %d x %d: %s", size[0], size[1], problem)
 		}
