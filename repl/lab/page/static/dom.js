@@ -13,7 +13,7 @@ export const make = (tag, className, parent) => {
 /** Like make, for text that a browser's translation must leave alone: commands, answers, plates and names. */
 export const makeVerbatim = (tag, className, parent) => Object.assign(make(tag, className, parent), { translate: false });
 
-/** Compares with the last text that it wrote, because a browser's translation changes the one in the element. */
+/** Sets a text if it differs from the last one set. The DOM can't tell, because a browser's translation changes it. */
 export function setText(element, text) {
   const isSame = (element.written ?? element.textContent) === text;
   element.written = text;
