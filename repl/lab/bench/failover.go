@@ -56,17 +56,18 @@ func (t *trial) failOnce(ctx context.Context, mode string, signal syscall.Signal
 		return err
 	}
 	others := withoutMember(t.members, victim)
-	err = t.measureRecovery(ctx, begin, others, mode+" until another node answers an entry", mode+" until every gate runs again")
+	r, err := t.awaitRecovery(ctx, others)
 	if err != nil {
 		return err
 	}
-	switch signal {
-	case syscall.SIGSTOP:
-		return victim.proc.Signal(syscall.SIGCONT)
-	case syscall.SIGTERM: // a leaving node hands off its gates before membership changes, so time that separately
-		if err := t.measureGates(ctx, begin, others, mode+" until the gates alone have moved"); err != nil {
+	if signal == syscall.SIGTERM { // a leaving node hands off its gates before membership changes, so time that separately
+		if r.gatesMoved, err = fetchLastGateChange(ctx, others); err != nil {
 			return err
 		}
+	}
+	t.addFailover(mode, begin, r)
+	if signal == syscall.SIGSTOP {
+		return victim.proc.Signal(syscall.SIGCONT)
 	}
 	exitErr := t.awaitExit(ctx, victim)
 	startErr := t.startNodes(ctx, victim.name)
@@ -87,43 +88,52 @@ func (t *trial) findVictim(ctx context.Context) (*instance, error) {
 	return slices.MaxFunc(t.members, func(a, b *instance) int { return gates[a.name] - gates[b.name] }), err
 }
 
-// measureRecovery records two latencies, both from begin: entryName, until members[0] accepts a write, and gatesName,
-// until all members agree on membership and gate owners.
-func (t *trial) measureRecovery(ctx context.Context, begin time.Time, members []*instance, entryName, gatesName string) error {
-	var answered, agreed time.Time
+// A recovery holds the times at which a cluster became usable after a failure or a start.
+type recovery struct {
+	answered   time.Time // a member accepted a write
+	agreed     time.Time // all members agreed on membership and gate owners
+	gatesMoved time.Time // the last member saw a gate change; zero unless it was measured
+}
+
+// awaitRecovery waits until members[0] accepts a write, and until all members agree on membership and gate owners.
+func (t *trial) awaitRecovery(ctx context.Context, members []*instance) (recovery, error) {
+	var r recovery
 	waits, ctx := errgroup.WithContext(ctx)
 	waits.Go(func() error {
 		err := t.awaitEntry(ctx, members[0])
-		answered = time.Now()
+		r.answered = time.Now()
 		return err
 	})
 	waits.Go(func() (err error) {
-		agreed, err = awaitOwners(ctx, members)
+		r.agreed, err = awaitOwners(ctx, members)
 		return err
 	})
-	if err := waits.Wait(); err != nil {
-		return err
-	}
-	t.addLatency(entryName, answered.Sub(begin))
-	t.addLatency(gatesName, agreed.Sub(begin))
-	return nil
+	err := waits.Wait()
+	return r, err
 }
 
-// measureGates records the time from begin until the last member saw the gates move, if they moved at all. The members
-// must already agree on the owners.
-func (t *trial) measureGates(ctx context.Context, begin time.Time, members []*instance, name string) error {
+// fetchLastGateChange returns the latest time at which any of the members saw a gate change.
+func fetchLastGateChange(ctx context.Context, members []*instance) (time.Time, error) {
 	stats, err := fetchStats(ctx, members)
 	if err != nil {
-		return err
+		return time.Time{}, err
 	}
 	var last int64
 	for _, s := range stats {
 		last = max(last, s.GetGatesSettled())
 	}
-	if moved := time.Unix(0, last); moved.After(begin) {
-		t.addLatency(name, moved.Sub(begin))
+	return time.Unix(0, last), nil
+}
+
+// addFailover records the latencies of the recovery from a failure at begin.
+func (t *trial) addFailover(mode string, begin time.Time, r recovery) {
+	// gatesMoved is read after agreed, so it may include a later start: under Raft, gates restart when the leader changes.
+	allRunning := max(r.agreed.Sub(begin), r.gatesMoved.Sub(begin))
+	t.addLatency(mode+" until another node answers an entry", r.answered.Sub(begin))
+	t.addLatency(mode+" until every gate runs again", allRunning)
+	if r.gatesMoved.After(begin) {
+		t.addLatency(mode+" until the gates alone have moved", r.gatesMoved.Sub(begin))
 	}
-	return nil
 }
 
 // awaitEntry records one entry through m, retrying while the lot is unavailable or the outcome is unknown.
@@ -157,7 +167,12 @@ func (t *trial) start(ctx context.Context) error {
 		if err := c.startNodes(ctx, nodeNames(t.Nodes)...); err != nil {
 			return err
 		}
-		return t.measureRecovery(ctx, begin, c.members,
-			"until all are ready and one answers an entry", "until all agree on who runs each gate")
+		r, err := t.awaitRecovery(ctx, c.members)
+		if err != nil {
+			return err
+		}
+		t.addLatency("until all are ready and one answers an entry", r.answered.Sub(begin))
+		t.addLatency("until all agree on who runs each gate", r.agreed.Sub(begin))
+		return nil
 	})
 }

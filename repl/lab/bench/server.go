@@ -97,21 +97,19 @@ func (s *server) Load(ctx context.Context, req *connect.Request[wire.LoadRequest
 func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error) {
 	now := s.node.Status()
 	m := &wire.StatsReply{
-		Node:         now.Node,
-		Version:      s.version,
-		Digest:       now.Digest[:],
-		Lag:          now.Lag,
-		Queue:        uint64(max(0, now.Queue)),
-		Taken:        uint64(s.node.Spaces().Taken),
-		Packets:      now.Sent.Packets,
-		Gossip:       now.Sent.Gossip,
-		Streams:      now.Sent.Streams,
-		Welcomed:     unixNano(now.Welcomed),
-		Ready:        unixNano(now.Ready),
-		Ledger:       now.Ledger,
-		Leader:       now.Group.Leader,
-		Settled:      s.settled.Load(),
-		GatesSettled: s.gatesSettled.Load(),
+		Node:     now.Node,
+		Version:  s.version,
+		Digest:   now.Digest[:],
+		Lag:      now.Lag,
+		Queue:    uint64(max(0, now.Queue)),
+		Taken:    uint64(s.node.Spaces().Taken),
+		Packets:  now.Sent.Packets,
+		Gossip:   now.Sent.Gossip,
+		Streams:  now.Sent.Streams,
+		Welcomed: unixNano(now.Welcomed),
+		Ready:    unixNano(now.Ready),
+		Ledger:   now.Ledger,
+		Leader:   now.Group.Leader,
 	}
 	for _, seq := range now.Version {
 		m.Changes += seq
@@ -124,6 +122,9 @@ func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*c
 	for _, g := range s.node.GateStates() {
 		m.Owners = append(m.Owners, strings.Join(g.Owners, "+"))
 	}
+	// Read the times last, so that a change during this call isn't reported with the time of the one before it.
+	m.Settled = s.settled.Load()
+	m.GatesSettled = s.gatesSettled.Load()
 	return connect.NewResponse(m), nil
 }
 
