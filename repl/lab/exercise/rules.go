@@ -101,15 +101,26 @@ func checkDetour(ctx context.Context, r *run) error {
 	if refusal := answer.Get("error"); refusal.Exists() {
 		return unsolved("larry must be able to record a new vehicle at the end, but it says: %s", refusal)
 	}
-	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
-		advice := "the change needs a way around the cut"
-		isDetour := func(via string) bool { return !r.now.isCut("larry", via) && !r.now.isCut(via, "gary") }
-		if r.ledger == node.RaftLedger && slices.ContainsFunc(r.now.awake(), isDetour) {
-			advice = "under Raft, followers don't pass changes on, so use --ledger crdt"
-		}
-		return unsolved("a vehicle recorded on larry never reaches gary; %s", advice)
+	return awaitDetour(ctx, r, plate)
+}
+
+// awaitDetour waits until gary has the vehicle that larry has just recorded.
+func awaitDetour(ctx context.Context, r *run, plate string) error {
+	if r.succeeds(ctx, "gary", "await vehicle %q", plate) {
+		return nil
 	}
-	return nil
+	isDetour := func(via string) bool { return !r.now.isCut("larry", via) && !r.now.isCut(via, "gary") }
+	hasDetour := slices.ContainsFunc(r.now.awake(), isDetour)
+	const problem = "a vehicle recorded on larry never reaches gary"
+	if hasDetour && r.ledger == node.RaftLedger {
+		return unsolved("%s; under Raft, followers don't pass changes on, so use --ledger crdt", problem)
+	}
+	// Nobody relays a fan-out push, so gary has to pull it from a peer that it picks at random. About once in 300 runs,
+	// that takes longer than the first wait.
+	if hasDetour && r.succeeds(ctx, "gary", "await vehicle %q 20s", plate) {
+		return nil
+	}
+	return unsolved("%s; the change needs a way around the cut", problem)
 }
 
 // checkLostEntry grades lesson 9: at least one entry that larry acknowledged must be lost without breaking a promise.
