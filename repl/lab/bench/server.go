@@ -122,7 +122,7 @@ func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*c
 	for _, g := range s.node.GateStates() {
 		m.Owners = append(m.Owners, strings.Join(g.Owners, "+"))
 	}
-	// Read the times last, so that a change during this call isn't reported with the time of the one before it.
+	// Read the times after the state. Otherwise a gate that starts during this call would be reported with an earlier time.
 	m.Settled = s.settled.Load()
 	m.GatesSettled = s.gatesSettled.Load()
 	return connect.NewResponse(m), nil
