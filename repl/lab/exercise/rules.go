@@ -110,14 +110,18 @@ func awaitDetour(ctx context.Context, r *run, plate string) error {
 		return nil
 	}
 	isDetour := func(via string) bool { return !r.now.isCut("larry", via) && !r.now.isCut(via, "gary") }
-	hasDetour := slices.ContainsFunc(r.now.awake(), isDetour)
 	const problem = "a vehicle recorded on larry never reaches gary"
-	if hasDetour && r.ledger == node.RaftLedger {
+	if r.ledger == node.RaftLedger && slices.ContainsFunc(r.now.awake(), isDetour) {
 		return unsolved("%s; under Raft, followers don't pass changes on, so use --ledger crdt", problem)
 	}
 	// Nobody relays a fan-out push, so gary has to pull it from a peer that it picks at random. About once in 300 runs,
 	// that takes longer than the first wait.
-	if hasDetour && r.succeeds(ctx, "gary", "await vehicle %q 20s", plate) {
+	members := r.query(ctx, "gary", "members").Get("members")
+	canPullFrom := func(via string) bool {
+		isMember := members.Get(fmt.Sprintf("#(name==%q)", via)).Exists()
+		return isMember && isDetour(via) && !r.now.isCut("gary", via)
+	}
+	if slices.ContainsFunc(r.now.awake(), canPullFrom) && r.succeeds(ctx, "gary", "await vehicle %q 20s", plate) {
 		return nil
 	}
 	return unsolved("%s; the change needs a way around the cut", problem)
