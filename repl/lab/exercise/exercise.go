@@ -6,7 +6,7 @@
 // that it hasn't arrived yet; the active faults must block it (see network.go). Nor must a grade depend on the machine's
 // load, so a rule looks at a state before the step that can destroy it, and judge.go replays a run that lost time.
 //
-// Start reading at [Of], which lists each lesson's rules, and then run.go, which applies them.
+// Each lesson's rules are in one file, such as 02-gossip.go. Start reading there, and then run.go, which applies them.
 package exercise
 
 import (
@@ -15,65 +15,63 @@ import (
 	"errors"
 	"fmt"
 
-	"parking/node"
 	"parking/repl/lab/session"
 )
 
-// An Exercise holds the grading rules for one lesson. All fields are optional; [Of] fills them in.
+// lessons maps a lesson's number to its rules, which are in the file named after its page in docs/course.
+var lessons = map[int]func() rules{
+	1:  staleReadRules,
+	2:  gossipRules,
+	3:  antiEntropyRules,
+	4:  addWinsSetRules,
+	5:  dotsRules,
+	6:  failureDetectionRules,
+	7:  oneOwnerRules,
+	8:  partitionsRules,
+	9:  consistencyRules,
+	10: consensusRules,
+}
+
+// rules says how to grade one lesson. All fields are optional. Each run gets fresh rules, so its functions may share state.
+type rules struct {
+	bug    string // the planted bug that an answer must expose
+	ledger string // the ledger that an answer must use
+
+	beforeStep func(context.Context, *run, session.Step) // called before each step, with or without the bug
+
+	// These apply to a run without the bug.
+	checkStep   func(context.Context, *run, step) error // called after each step
+	explainStep func(*run, step) *Unsolved              // may find the reason why a step failed
+	checkEnd    func(context.Context, *run) error       // called after the last step
+
+	// necessary tests a necessary condition for triggering the bug, because Check can't plant one. It must never reject an
+	// answer that Judge accepts, so it should count refused commands too, which might succeed with the bug. Judge uses it
+	// only to explain why a session passes with the bug.
+	necessary func(context.Context, *run) error
+
+	// These apply to a run with the bug.
+	checkFailure func(*run) error // called if the session has failed
+	mayHideBug   func(*run) bool  // reports whether a session that passed should be replayed
+}
+
+// An Exercise grades the answers to one lesson. The zero Exercise only requires that every step works.
 type Exercise struct {
 	Bug string // the planted bug that an answer must expose
 
 	// BeforeHeal is for the caller to set. It is called at the end of the session if the check goes on to heal its faults.
 	BeforeHeal func()
 
-	ledger       string                                    // the ledger that an answer must use
-	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
-	checkStep    func(context.Context, *run, step) error   // called after each step of a run without the bug
-	explainStep  func(*run, step) *Unsolved                // may find the reason why a step failed in a run without the bug
-	checkEnd     func(context.Context, *run) error         // called after the last step of a run without the bug
-	checkFailure func(*run) error                          // called when the session has failed with the bug
-	mayHideBug   func(*run) bool                           // reports whether a run that passed with the bug should be replayed
-	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
-	errNoRules   error                                     // set instead of all other fields if the lesson has no rules
+	newRules   func() rules
+	errNoRules error // set instead of all other fields if the lesson has no rules
 }
 
 // Of returns a lesson's exercise. If the lesson has no rules, grading fails with an error that says so.
 func Of(lesson int) Exercise {
-	e, ok := map[int]Exercise{
-		1: {beforeStep: readBeforePause, checkEnd: checkStaleRead},
-		2: {checkEnd: checkDetour},
-		3: {
-			Bug:        "digests-compared-by-length",
-			ledger:     node.Ledger,
-			beforeStep: drainGossip,
-			checkEnd:   checkLostPush,
-			necessary:  needMissedChange,
-		},
-		4: {
-			Bug:          "one-counter-for-all-nodes",
-			ledger:       node.Ledger,
-			beforeStep:   compareCounters,
-			checkEnd:     checkHasFault,
-			checkFailure: checkOvercount,
-			necessary:    needSharedGate,
-		},
-		5: {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault, necessary: needExitAfterTwoEntries},
-		6: {beforeStep: findGatesBeforeCut, checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
-		7: {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needGateAfterFault},
-		8: {beforeStep: findOwnersBeforeCut, checkStep: checkEscrowStep, explainStep: checkWaitsForTakeover, checkEnd: checkEscrow},
-		9: {checkEnd: checkLostEntry},
-		10: {
-			Bug:        "lost-proposal-answered",
-			ledger:     node.RaftLedger,
-			checkEnd:   checkHasFault,
-			mayHideBug: lastChangeIsUnconfirmed,
-			necessary:  needChangeDuringFault,
-		},
-	}[lesson]
+	newRules, ok := lessons[lesson]
 	if !ok {
-		e.errNoRules = fmt.Errorf("lesson %d has no grading rules; add them to repl/lab/exercise", lesson)
+		return Exercise{errNoRules: fmt.Errorf("lesson %d has no grading rules; add them to repl/lab/exercise", lesson)}
 	}
-	return e
+	return Exercise{Bug: newRules().bug, newRules: newRules}
 }
 
 // Unsolved is the error for a wrong answer, as opposed to a failure to grade it.
@@ -115,8 +113,8 @@ func (r *run) explain(ctx context.Context, failure error) error {
 		problem += " even without the bug"
 	}
 	u := unsolved("%s: %s", problem, r.current.typed)
-	if r.exercise.explainStep != nil {
-		u = cmp.Or(r.exercise.explainStep(r, r.current), u)
+	if r.rules.explainStep != nil {
+		u = cmp.Or(r.rules.explainStep(r, r.current), u)
 	}
 	u.Failure = failure
 	u.mayBeUnlucky = r.current.before.paused[r.current.Node] // the node may have caught up before it ran the command

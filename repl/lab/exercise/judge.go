@@ -75,8 +75,8 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 		case r.Err == nil:
 			return nil, unsolved(`whether it fails with the bug %s depends on a race between a command and a message; `+
 				`use "await" if the message must arrive first, or a fault if it mustn't`, e.Bug)
-		case e.checkFailure != nil:
-			if err := e.checkFailure(played); err != nil {
+		case played.rules.checkFailure != nil:
+			if err := played.rules.checkFailure(played); err != nil {
 				return nil, err
 			}
 		}
@@ -97,15 +97,26 @@ func (e Exercise) playWithBug(
 		return nil
 	}
 	for range maxTries {
-		played, report, err = Exercise{beforeStep: e.beforeStep}.play(ctx, cfg, script)
+		played, report, err = e.withoutChecks().play(ctx, cfg, script)
 		if err != nil || report.Err != nil {
 			break
 		}
-		if e.mayHideBug == nil || !e.mayHideBug(played) {
+		if played.rules.mayHideBug == nil || !played.rules.mayHideBug(played) {
 			break
 		}
 	}
 	return played, report, err
+}
+
+// withoutChecks returns e with only the rules that apply to a run with the bug.
+func (e Exercise) withoutChecks() Exercise {
+	if e.newRules == nil {
+		return e
+	}
+	return Exercise{newRules: func() rules {
+		all := e.newRules()
+		return rules{beforeStep: all.beforeStep, checkFailure: all.checkFailure, mayHideBug: all.mayHideBug}
+	}}
 }
 
 // play plays script on a fresh cluster, and again if the machine stalled meanwhile, whatever the outcome. The error covers

@@ -20,6 +20,7 @@ import (
 // A run is the [session.Observer] that records one playthrough of an answer and applies the exercise's rules to it.
 type run struct {
 	exercise Exercise
+	rules    rules
 	options  session.Options
 	nodes    session.Nodes
 	ledger   string
@@ -28,16 +29,14 @@ type run struct {
 	current step   // being played, or else the last one
 	now     network
 	unmet   error // the result of the exercise's necessary condition
-
-	hasPausedWithPlate bool // lesson 1: gary listed the vehicle when it was last paused
-	hasSeenOvercount   bool // lesson 4: a gate's counter exceeded its real traffic
-	hadGatesAtCut      bool // lesson 6: larry had a gate just before the latest cut
-	hasSeenTakeover    bool // lesson 6: the others took over larry's gates while it was silenced
 }
 
 // observe starts a run of e, and hooks it into opt.
 func (e Exercise) observe(opt *session.Options) *run {
 	r := &run{exercise: e, options: *opt}
+	if e.newRules != nil {
+		r.rules = e.newRules()
+	}
 	opt.Observer = r
 	opt.Show = r.show
 	return r
@@ -73,8 +72,8 @@ func (r *run) BeforeStep(ctx context.Context, s session.Step) {
 	if r.current.stopsNode() && len(r.now.awake()) == 1 {
 		r.forgetEndedPauses(ctx) // there may be nobody to ask afterwards
 	}
-	if r.exercise.beforeStep != nil {
-		r.exercise.beforeStep(ctx, r, s)
+	if r.rules.beforeStep != nil {
+		r.rules.beforeStep(ctx, r, s)
 	}
 }
 
@@ -85,25 +84,25 @@ func (r *run) AfterStep(ctx context.Context, _ session.Step, refusal lot.Code) e
 	r.steps = append(r.steps, s)
 	r.updateNetwork(ctx, s)
 	switch {
-	case r.exercise.ledger != "" && r.exercise.ledger != r.ledger:
-		return unsolved("its nodes must use --ledger %s", r.exercise.ledger)
+	case r.rules.ledger != "" && r.rules.ledger != r.ledger:
+		return unsolved("its nodes must use --ledger %s", r.rules.ledger)
 	case s.is("source"):
 		return unsolved("line %d runs commands from another file, which this check cannot follow; put them in the session", s.Line)
-	case r.exercise.checkStep != nil:
-		return r.exercise.checkStep(ctx, r, s)
+	case r.rules.checkStep != nil:
+		return r.rules.checkStep(ctx, r, s)
 	}
 	return nil
 }
 
 // End implements session.Observer.
 func (r *run) End(ctx context.Context) error {
-	if r.exercise.checkEnd != nil {
-		if err := r.exercise.checkEnd(ctx, r); err != nil {
+	if r.rules.checkEnd != nil {
+		if err := r.rules.checkEnd(ctx, r); err != nil {
 			return err
 		}
 	}
-	if r.exercise.necessary != nil {
-		r.unmet = r.exercise.necessary(ctx, r)
+	if r.rules.necessary != nil {
+		r.unmet = r.rules.necessary(ctx, r)
 	}
 	return nil
 }

@@ -16,8 +16,6 @@ type step struct {
 	before  network  // state when the step began
 
 	typed, answer string // as shown to the student
-
-	owners map[string]map[string]string // lesson 8: each awake node's view of the gates' owners, if the step may cut the network
 }
 
 // quote returns s and its answer, for [Unsolved.Failure].
@@ -59,6 +57,8 @@ func (s step) usesGate() bool {
 	}
 	return s.entering() != "" || s.leaving() != ""
 }
+
+func (s step) awaitsGates() bool { return s.Name == "await" && s.arg(0) == "gates" }
 
 func (s step) stopsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
 

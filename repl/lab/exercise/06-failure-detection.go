@@ -9,17 +9,28 @@ import (
 	"parking/repl/lab/session"
 )
 
+// failureDetectionRules grades lesson 6: larry must lose its gates while it is still running, and the network must be healed.
+func failureDetectionRules() rules {
+	l := new(failureDetection)
+	return rules{beforeStep: l.findGatesBeforeCut, checkStep: l.checkStep, checkEnd: l.checkEnd}
+}
+
+type failureDetection struct {
+	hadGatesAtCut   bool // larry had a gate just before the latest cut
+	hasSeenTakeover bool // the others took over larry's gates while it was silenced
+}
+
 // findGatesBeforeCut records whether larry has gates before a cut. Soon after the cut that silences it, larry hears that
 // the others have claimed them.
-func findGatesBeforeCut(ctx context.Context, r *run, s session.Step) {
+func (l *failureDetection) findGatesBeforeCut(ctx context.Context, r *run, s session.Step) {
 	if s.Name == "link" && r.now.isRunning("larry") {
-		r.hadGatesAtCut = larryHasGates(ctx, r, "larry")
+		l.hadGatesAtCut = larryHasGates(ctx, r, "larry")
 	}
 }
 
-// checkFalseAlarmStep enforces lesson 6's rule that the only faults are the two cuts that silence larry, and watches for
+// checkStep enforces the rule that the only faults are the two cuts that silence larry, and watches for
 // the takeover.
-func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
+func (l *failureDetection) checkStep(ctx context.Context, r *run, s step) error {
 	from, to, _ := strings.Cut(s.arg(0), ">")
 	isCut := s.is("link") && slices.Equal(s.Args[1:], []string{"cut"})
 	// Splitting the two-way link "larry<>gary" at ">" leaves "larry<".
@@ -37,7 +48,7 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 		return unsolved("line %d blocks messages to larry, but only messages from larry may be lost", s.Line)
 	case isCut && from != "larry":
 		return unsolved("the cut on line %d is not needed; use as few cuts as possible", s.Line)
-	case silencesLarry && !r.hadGatesAtCut:
+	case silencesLarry && !l.hadGatesAtCut:
 		missing := unsolved("larry has no gates on line %d, so the others have nothing to take over; "+
 			"start larry first and leave the gates there", s.Line)
 		missing.mayBeUnlucky = true // a busy machine can raise a false alarm of its own
@@ -48,16 +59,14 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 			return nil
 		}
 		if r.succeeds(ctx, "gary", "await members 2") && r.succeeds(ctx, "harry", "await members 2") {
-			r.hasSeenTakeover = true
+			l.hasSeenTakeover = true
 		}
 	}
 	return nil
 }
 
-func awaitsGates(s step) bool { return s.Name == "await" && s.arg(0) == "gates" }
-
 // awaitsTakeover reports whether s waits for the gates while larry is silenced.
-func awaitsTakeover(s step) bool { return awaitsGates(s) && isSilenced(s.before) }
+func awaitsTakeover(s step) bool { return s.awaitsGates() && isSilenced(s.before) }
 
 // larryHasGates reports whether node believes that larry owns a gate.
 func larryHasGates(ctx context.Context, r *run, node string) bool {
@@ -67,15 +76,14 @@ func larryHasGates(ctx context.Context, r *run, node string) bool {
 // isSilenced reports whether both of larry's outgoing links are cut.
 func isSilenced(n network) bool { return n.isCut("larry", "gary") && n.isCut("larry", "harry") }
 
-// checkFalseAlarm grades lesson 6: larry must lose its gates while it is still running, and the network must be healed.
-func checkFalseAlarm(_ context.Context, r *run) error {
+func (l *failureDetection) checkEnd(_ context.Context, r *run) error {
 	if err := r.requireOnly("gary", "harry", "larry"); err != nil {
 		return err
 	}
 	switch {
 	case !slices.ContainsFunc(r.networksSince(0), isSilenced):
 		return r.missingStep(step.triesFault, "larry's messages always reach gary or harry, so larry can refute every suspicion", "")
-	case !r.hasSeenTakeover:
+	case !l.hasSeenTakeover:
 		return r.missingStep(awaitsTakeover, "it doesn't wait for the other nodes to take over larry's gates", adviseOnTakeover(r))
 	case len(r.now.links) > 0:
 		return r.missingStep(step.triesHeal, "a link is still cut at the end", `make "gary> heal" the last step`)
@@ -89,7 +97,7 @@ func adviseOnTakeover(r *run) string {
 		return fmt.Sprintf(`the wait on line %d is over too soon, so use "gary> await members 2" followed by "gary> await gates 2 nodes"`,
 			r.steps[i].Line)
 	}
-	if i := r.lastStep(func(s step) bool { return awaitsGates(s) && s.refusal == "" }); i >= 0 {
+	if i := r.lastStep(func(s step) bool { return s.awaitsGates() && s.refusal == "" }); i >= 0 {
 		return fmt.Sprintf(`"await gates" must come after both cuts and before "heal", unlike the one on line %d`, r.steps[i].Line)
 	}
 	return `add "gary> await gates 2 nodes" before "heal"`
