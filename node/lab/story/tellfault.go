@@ -22,6 +22,19 @@ func (t *teller) beginFault(r *record) error {
 	if isTold || r.shape.Kind == shape.Stall {
 		return nil
 	}
+	if err := t.checkRepeatable(r); err != nil {
+		return err
+	}
+	if p := t.find(r.shape.Node()); r.shape.Kind == shape.Pause && p != nil && !t.actsDuring(p, r.First) {
+		t.pause(p, r)
+		return nil
+	}
+	t.injectLinks(r)
+	return nil
+}
+
+// checkRepeatable returns a refusal if the histories don't say enough about the fault r to repeat it.
+func (t *teller) checkRepeatable(r *record) error {
 	if r.shape.IsTruncated {
 		return errTruncated(fmt.Sprintf("the fault that begins with %.40q", r.Text))
 	}
@@ -32,10 +45,11 @@ func (t *teller) beginFault(r *record) error {
 		return lot.Refuse(lot.Refused, "a story cannot repeat the fault %q, because the history of %s before its restart is missing; "+
 			"to begin a new story, stop all nodes", r.Text, node)
 	}
-	if p := t.find(r.shape.Node()); r.shape.Kind == shape.Pause && p != nil && !t.actsDuring(p, r.First) {
-		t.pause(p, r)
-		return nil
-	}
+	return nil
+}
+
+// injectLinks writes the commands that give the running nodes' links the effects of the fault r.
+func (t *teller) injectLinks(r *record) {
 	var running, staying []string
 	for _, p := range t.processes {
 		if p.isUp {
@@ -53,12 +67,11 @@ func (t *teller) beginFault(r *record) error {
 	f, commands := newFault(r.First, s.Among(t.started), running)
 	prompt := t.pickPrompt(r.by)
 	if len(f.links) == 0 || prompt == nil {
-		return nil
+		return
 	}
 	t.writeFault(prompt, commands...)
 	t.faults = append(t.faults, f)
 	t.findSides()
-	return nil
 }
 
 // startsBehind returns a node that the kept fault r names, and that the script first starts while r is active, or "" if
