@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps programs written for release 1d11378 compiling. parking itself uses none of these names; see
-// docs/upgrades.md.
+// docs/older-releases.md.
 
 // Former names of types.
 //

@@ -25,7 +25,7 @@ func TestGoProgramInManual(t *testing.T) {
 	testkit.NeedsLong(t, "it compiles the node in a module of its own")
 	t.Parallel()
 	testkit.NeedsCommand(t, `the modules that "go mod tidy" downloads`, offline(repoRoot, "go mod tidy -diff"))
-	_, section, _ := strings.Cut(readRepoFile(t, "docs/upgrades.md"), "\n## Go programs\n")
+	page := readRepoFile(t, "docs/go-programs.md")
 	dir := dirBesideClone(t)
 	run := func(script string) string {
 		t.Helper()
@@ -46,18 +46,18 @@ func TestGoProgramInManual(t *testing.T) {
 	}
 
 	var printed string
-	for _, block := range regexp.MustCompile("(?ms)^```(sh|go)\n(.*?)^```$").FindAllStringSubmatch(section, -1) {
+	for _, block := range regexp.MustCompile("(?ms)^```(sh|go)\n(.*?)^```$").FindAllStringSubmatch(page, -1) {
 		if block[1] == "go" {
 			save("main.go", block[2])
 		} else {
 			printed += run(block[2])
 		}
 	}
-	if claim := "It prints `" + strings.TrimSpace(printed) + "`"; !strings.Contains(section, claim) {
+	if claim := "It prints `" + strings.TrimSpace(printed) + "`"; !strings.Contains(page, claim) {
 		t.Errorf("the manual's steps printed %q, want what the manual says", printed)
 	}
 
-	lookups := regexp.MustCompile(`go doc parking[\w/. ]+`).FindAllString(section+readRepoFile(t, "node/doc.go"), -1)
+	lookups := regexp.MustCompile(`go doc parking[\w/. ]+`).FindAllString(page+readRepoFile(t, "node/doc.go"), -1)
 	if len(lookups) < 3 {
 		t.Errorf(`found the "go doc" commands %q, want at least three`, lookups)
 	}
