@@ -33,7 +33,7 @@ func TestDocumentedSettingsSuitEachSubCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| (?:`(.+?)` )?\\| `PARKING_").FindAllStringSubmatch(string(manual), -1)
+	rows := regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| (?:`([^`]+)` )?\\| ").FindAllStringSubmatch(string(manual), -1)
 	if len(rows) < 30 {
 		t.Fatalf("the manual has only %d settings", len(rows))
 	}

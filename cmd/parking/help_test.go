@@ -23,11 +23,11 @@ func settingsInDocs(t *testing.T, heading string) map[string][]string {
 	section, _, _ = strings.Cut(section, "\n## ")
 	rows := make(map[string][]string)
 	for line := range strings.Lines(section) {
-		if cells := strings.Split(strings.TrimSpace(line), "|"); strings.HasPrefix(line, "| `--") && len(cells) == 6 {
+		if cells := strings.Split(strings.TrimSpace(line), "|"); strings.HasPrefix(line, "| `--") && len(cells) == 5 {
 			for i, c := range cells {
 				cells[i] = strings.Trim(strings.TrimSpace(c), "`")
 			}
-			rows[cells[1]] = cells[1:5]
+			rows[cells[1]] = cells[1:4]
 		}
 	}
 	return rows
@@ -53,8 +53,11 @@ func TestSettingsInDocs(t *testing.T) {
 			}
 			delete(rows, "--"+name)
 			preset := strings.Trim(flags.Lookup(name).DefValue, "[]")
-			if row[1] != preset || row[2] != settings.EnvVariable(name) || row[3] == "" {
-				t.Errorf("%s: --%s has the row %q; its default is %q, its variable %s", heading, name, row, preset, settings.EnvVariable(name))
+			if row[1] != preset || row[2] == "" {
+				t.Errorf("%s: --%s has the row %q, want the default %q and a description", heading, name, row, preset)
+			}
+			if got, want := settings.EnvVariable(name), "PARKING_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")); got != want {
+				t.Errorf("%s: --%s has the variable %s, want %s by the manual's rule", heading, name, got, want)
 			}
 		}
 		for flag := range rows {

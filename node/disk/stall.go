@@ -24,6 +24,9 @@ func (j *Journal) Hurry() { j.isInHurry.Store(true) }
 
 // await runs a blocking disk operation with a timeout. The operation can't be cancelled, so a timeout leaks its
 // goroutine. Once the journal has failed with a timeout, await returns immediately without running call.
+//
+// If writes block too, as after fsfreeze, a CRDT node freezes without warning. A Raft node still gives up, but its process
+// can't exit until the write returns.
 func (j *Journal) await(call func() error) error {
 	if errors.Is(j.Err(), errTimedOut) {
 		return errTimedOut

@@ -18,8 +18,9 @@ import (
 // relies on anti-entropy to fill the gaps.
 //
 // The trade-off is latency after a loss. A member that misses the direct packet has to wait for a gossip round or a
-// pull, and one that is cut off from half the cluster can lag by a second or two. Unlike fan-out pushes, though, direct
-// events need no connections or acknowledgements, and still route around a broken link.
+// pull. With 10% packet loss or a cut link, the p90 time to reach all members can rise to half a second (see
+// busy_test.go in node/clustertest), and a member that is cut off from half the cluster can lag by a second or two. Unlike
+// fan-out pushes, though, direct events need no connections or acknowledgements, and still route around a broken link.
 
 const (
 	// Direct events are used only in clusters within this size range. In a smaller one Serf allows only four

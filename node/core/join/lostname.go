@@ -15,6 +15,9 @@ import (
 // A process that loses a name conflict may hold changes that nobody else has. Anti-entropy won't fetch them, because
 // members look peers up by name, so the loser asks a member to pull from its address. That pull includes its claims,
 // which may cause gates to move once.
+//
+// If one of the two had already been declared failed, it usually loses, and on rare occasions both do. A loser that sees
+// no live members keeps running alone, and rejoins once the name is free.
 
 // unknownOutcome is appended to the conflict message when no member has confirmed what it holds.
 const unknownOutcome = "; some vehicles may exist only here, so first type save FILE"

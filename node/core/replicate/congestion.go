@@ -28,7 +28,8 @@ const (
 // time.
 //
 // Packet loss also slows round trips, but calls for prompt repairs. To tell the two apart, the node picks a mutation
-// that it has pulled and checks whether its push still arrives.
+// that it has pulled and checks whether its push still arrives. A slow link does pass for overload, which can delay
+// repairs by a second or two.
 type congestion struct {
 	load *rate.Limiter // measures the gossip rate: each event takes a token
 

@@ -6,6 +6,16 @@
 // listening at an address, which the caller finds out by dialling it.
 //
 // DNSSEC and multicast DNS are not supported.
+//
+// To try discovery by hand on Linux, run dnsmasq and two nodes in separate terminals. The nodes join as soon as the last
+// command creates the name:
+//
+//	mkdir zone
+//	dnsmasq --no-daemon --port 5353 --listen-address 127.0.0.1 --bind-interfaces \
+//		--no-resolv --no-hosts --local=/test/ --hostsdir=$PWD/zone
+//	parking --sname larry --bind 127.0.0.2:7946 --discover dns:lot.test --dns-server 127.0.0.1:5353
+//	parking --sname gary --bind 127.0.0.3:7946 --discover dns:lot.test --dns-server 127.0.0.1:5353
+//	printf '127.0.0.2 lot.test\n127.0.0.3 lot.test\n' > zone/lot
 package dns
 
 import (

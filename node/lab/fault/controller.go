@@ -14,7 +14,7 @@
 //     probes for restarts, which clear a node's faults unless they were injected with --keep (reconcile.go).
 //
 // Healing removes links from the record and spreads the same way (heal.go). A fully healed record remains as a
-// tombstone, so that a node that missed the heal can't resurrect the fault.
+// tombstone, so that a node that missed the heal can't resurrect the fault, unless every node that saw the heal is gone.
 //
 // # How it is enforced
 //
@@ -23,7 +23,8 @@
 // are discarded, and that stream is reset when the cut heals (conn.go).
 //
 // In case the sender hasn't heard of the cut yet, the receiver's [Guard] also blocks inbound gossip, pushes and most of
-// the core's RPCs. Serf isn't told of the cut and has to detect it like a real one.
+// the core's RPCs. Serf isn't told of the cut and has to detect it like a real one. Delays, drops and duplicates have no
+// such guard, so they start only once the sender has heard of the fault.
 //
 // # Other faults
 //

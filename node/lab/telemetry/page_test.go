@@ -47,7 +47,8 @@ func readRows(t *testing.T) map[string]metricRow {
 	return rows
 }
 
-// docs/service.md describes each metric, and how to aggregate it over several nodes.
+// docs/service.md describes each of parking's own metrics, and how to aggregate it over several nodes. It covers those of
+// Serf and memberlist with a single sentence.
 func TestPageIsComplete(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {
@@ -89,7 +90,11 @@ func TestPageIsComplete(t *testing.T) {
 					nodes = is
 				}
 			}
+			isFromSerf := strings.HasPrefix(name, "serf_") || strings.HasPrefix(name, "memberlist_")
 			switch got, there := rows[name]; {
+			case isFromSerf && nodes != "each":
+				t.Errorf("the help of %s is %q, want it to advise comparing the nodes, as the page does", name, help)
+			case isFromSerf:
 			case !there:
 				t.Errorf("the page lacks\n| `%s` | %s | %s | %s |", name, labels, nodes, help)
 			case got != metricRow{labels, nodes}:

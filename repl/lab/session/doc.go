@@ -13,6 +13,7 @@
 //   - Only an error response counts as a refusal; a crash or timeout doesn't.
 //   - A command for a paused node resumes it. The command races with the node's backlog of messages, and almost always
 //     wins.
+//   - Under Raft, start and restart wait a few seconds for the node to become a voter.
 //   - Matching ignores quotes and the punctuation . , ; : ( ) around a word. A quoted word is never a range.
 //   - An answer is everything the prompt prints for a command: output, warnings and errors.
 //
