@@ -1,6 +1,6 @@
 apiVersion: v2
 name: parking
-description: A small distributed system for learning, whose nodes keep one list of vehicles
+description: A distributed system for learning, whose nodes keep one list of vehicles
 type: application
 version: 0.7.0
 appVersion: 0.7.0
