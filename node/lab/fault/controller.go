@@ -29,7 +29,8 @@
 // # Other faults
 //
 // Clock skew is also a replicated record (clock.go). A pause is a SIGSTOP, which only a neighbour (a node on the same
-// machine) can undo, so neighbours track pauses on a shared [Board] instead (pause.go, process.go).
+// machine) can undo, so neighbours track pauses on a shared [Board] instead (pause.go, process.go). Resuming also
+// wakes a process that the user stopped with Ctrl-Z, although that isn't listed as a fault.
 package fault
 
 import (
