@@ -47,13 +47,36 @@ func readRows(t *testing.T) map[string]metricRow {
 	return rows
 }
 
-// docs/service.md describes each of parking's own metrics, and how to aggregate it over several nodes. It covers those of
-// Serf and memberlist with a single sentence.
+// libraryMetrics maps the metrics of Serf and memberlist to their labels. Dashboards rely on them, but docs/service.md
+// only says to look at each node separately.
+var libraryMetrics = map[string]string{
+	"serf_events_total":                   "kind",
+	"serf_member_events_total":            "event",
+	"serf_queue_messages":                 "queue",
+	"serf_received_message_bytes":         "",
+	"serf_sent_message_bytes":             "",
+	"memberlist_sent_bytes_total":         "transport",
+	"memberlist_connections_total":        "direction",
+	"memberlist_messages_total":           "kind",
+	"memberlist_degraded_total":           "what",
+	"memberlist_health_score":             "",
+	"memberlist_nodes":                    "state",
+	"memberlist_probe_seconds":            "",
+	"memberlist_gossip_seconds":           "",
+	"memberlist_push_pull_seconds":        "",
+	"memberlist_push_pull_received_bytes": "",
+	"memberlist_queue_messages":           "",
+}
+
+// docs/service.md describes each of parking's own metrics, and how to aggregate it over several nodes.
 func TestPageIsComplete(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {
 		n := all[0]
 		rows := readRows(t)
+		for name, labels := range libraryMetrics {
+			rows[name] = metricRow{labels, "each"}
+		}
 		families, err := n.Gatherer().Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -90,11 +113,7 @@ func TestPageIsComplete(t *testing.T) {
 					nodes = is
 				}
 			}
-			isFromSerf := strings.HasPrefix(name, "serf_") || strings.HasPrefix(name, "memberlist_")
 			switch got, there := rows[name]; {
-			case isFromSerf && nodes != "each":
-				t.Errorf("the help of %s is %q, want it to advise comparing the nodes, as the page does", name, help)
-			case isFromSerf:
 			case !there:
 				t.Errorf("the page lacks\n| `%s` | %s | %s | %s |", name, labels, nodes, help)
 			case got != metricRow{labels, nodes}:
