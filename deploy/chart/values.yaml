@@ -90,6 +90,8 @@ service:
   ipFamilies: []
 clusterDomain: cluster.local # the domain in the DNS names of Services
 
+# The policy blocks all traffic to and from the pods, except between nodes, to DNS servers, and
+# from metricsFrom.
 networkPolicy:
   enabled: true
   # Who may connect to the metrics port, as a list of NetworkPolicyPeers. By default, all

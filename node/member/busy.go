@@ -11,7 +11,7 @@ import (
 // Plain gossip costs each node about seven packets per event, which is too much for a large, busy cluster. There, a
 // node that writes steadily sends direct events instead: one packet straight to each member. The gossiper doesn't relay
 // a direct event, but still uses up six of its eight transmissions by dequeuing it. The remaining two go out in Serf's
-// next gossip round, batched with other events.
+// next gossip round, batched with other events. "spread" shows a single hop for a direct event.
 //
 // Those two relays are best effort. memberlist resets its queue's IDs whenever the queue is briefly empty, so a new
 // event can replace a waiting one of the same length. A steady stream loses up to a third of its relays that way, and

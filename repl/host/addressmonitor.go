@@ -26,8 +26,7 @@ const (
 
 // An addressMonitor detects that the host has lost the node's advertised address, as when a laptop switches networks or
 // a container moves. A running node can't advertise a new address, so its peers keep dialling the old one and mark it
-// failed. That includes peers on the same host; on Linux, "ip addr add OLD/32 dev lo" reconnects those. See
-// newAddressMonitor and New for how it is wired up.
+// failed. See newAddressMonitor and New for how it is wired up.
 type addressMonitor struct {
 	name             string // the node's name
 	ip               netip.Addr

@@ -53,7 +53,7 @@ func newSink(f promauto.Factory) *goMetricsSink {
 		"join":   {"serf", "member", "join"},
 		"leave":  {"serf", "member", "left"},
 		"fail":   {"serf", "member", "failed"},
-		"flap":   {"serf", "member", "flap"},
+		"flap":   {"serf", "member", "flap"}, // failed, but soon returned
 		"update": {"serf", "member", "update"},
 	})
 	summary("serf_received_message_bytes", "Size of the messages that Serf has received.", bytes, metricPath{"serf", "msgs", "received"})

@@ -78,16 +78,10 @@
 //   - A history is absent, truncated or damaged, or the histories span several Raft logs (incomplete.go). Then only converged
 //     can pass, and the other checks skip whatever depends on the missing records.
 //   - A running node is unreachable, or the nodes disagree while writes are still arriving.
-//   - A Raft proposer hasn't yet learned that its change committed, so no history has the change's content.
+//   - A Raft proposer hasn't yet learned that its change committed, so no history has the change's content. That is
+//     permanent if the proposer dies and the log is trimmed past the change.
 //   - Convergence or failover was late, but there are signs of a fault that nobody injected (suspected.go).
 //   - There was a gate anomaly at any time, and another machine's clock is now off by more than a second.
 //   - A plate's operations aren't linearizable, but at least one of them was timed by another machine's clock.
 //   - The linearizability search timed out.
-//
-// # Blind spots
-//
-//   - If a node quits just as a real network outage ends, its leave may get through while its changes don't. The node
-//     warns about the loss, but the verdict misses it.
-//   - A process with a missing history may have run a gate, so an outage during its lifetime goes unreported.
-//   - If a Raft lot is lost and nodes on other machines start a new one, their verdict judges only the new lot.
 package verdict
