@@ -9,13 +9,12 @@ import (
 	"parking/node"
 )
 
-// A node acknowledges a write and crashes right after that. The other nodes still have the write,
-// whether changes travel by gossip or directly.
+// An acknowledged write must already be on the other nodes when the call returns, so that it survives the writer's crash.
 func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {
 			inLabs(t, 4, func(t *testing.T, l *lab) {
-				l.disturbGossip(1, 0, 0) // gossip loses all events
+				l.disturbGossip(1, 0, 0) // drop all gossip
 				l.configure = func(c *node.Config) { c.Push, c.Pull = push, time.Hour }
 				nodes := l.cluster("larry", "gary", "harry")
 				ctx := node.WithAck(t.Context(), 2)
@@ -47,8 +46,7 @@ func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	}
 }
 
-// If too few nodes confirm a write, the caller learns within a limited time that the outcome is
-// unknown. The node that recorded the write keeps it.
+// A write that gets too few acknowledgements must promptly report an unknown outcome, and stay recorded on its own node.
 func TestTooFewAcknowledgements(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -76,8 +74,7 @@ func TestTooFewAcknowledgements(t *testing.T) {
 	})
 }
 
-// Config.Ack sets the number of confirmations for all writes. WithAck sets another number for a
-// single write.
+// Config.Ack must apply by default, and WithAck must override it.
 func TestConfiguredAck(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Ack = 1 })

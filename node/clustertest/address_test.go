@@ -18,8 +18,8 @@ import (
 	"parking/node/member"
 )
 
-// atIP makes a node listen at the given IP address. Tests use addresses that begin with 192.0.2 or
-// 2001:db8. These are reserved for documentation, so no real host has them.
+// atIP makes a node listen on the given IP address. For remote machines, tests use the documentation ranges
+// 192.0.2.0/24 and 2001:db8::/32, which no real host has.
 func (l *lab) atIP(ip string) func(*node.Config) {
 	return func(c *node.Config) {
 		l.mu.Lock()
@@ -34,8 +34,7 @@ func (l *lab) atIP(ip string) func(*node.Config) {
 	}
 }
 
-// olderNode answers the call Hello like an older version of parking, which does not check
-// addresses.
+// olderNode handles Hello like an older release, which doesn't check addresses.
 type olderNode struct{ wireconnect.PeerHandler }
 
 func (o olderNode) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
@@ -47,8 +46,8 @@ func (o olderNode) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 	return reply, err
 }
 
-// A node cannot join if the members cannot reach its address. Its error says which option to
-// change. Both sides check the address, so the check works even if one side runs an older version.
+// A node whose address the members can't reach must be refused, and told which flag to change. Both sides check, so
+// this must work even if the member runs an older release.
 func TestUnreachableAddressIsRefused(t *testing.T) {
 	needsRealNetwork(t)
 	for _, c := range []struct{ larry, gary, want string }{
@@ -59,7 +58,7 @@ func TestUnreachableAddressIsRefused(t *testing.T) {
 	} {
 		for _, old := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s to %s, older %t", c.gary, c.larry, old), labTest(func(t *testing.T, l *lab) {
-				if c.larry == "::1" { // the advice comes from the routes of this computer
+				if c.larry == "::1" { // the suggested address comes from the real routing table
 					_, err := member.SourceAddr(netip.IPv6Loopback())
 					testkit.Needs(t, "a route to ::1", err)
 				}
@@ -96,9 +95,8 @@ func (d neighbour) Neighbours() ([]node.Neighbour, error) {
 	return []node.Neighbour{{Name: d.name, Addr: d.addr}}, nil
 }
 
-// A neighbour listens on an address that other machines cannot reach. A node that has joined a
-// cluster on another machine does not join that neighbour, and tells its user how to restart the
-// neighbour.
+// A node that has joined a remote cluster must not also join a neighbour that listens only on loopback, where the other
+// machines can't reach it. It must tell its user about the neighbour once.
 func TestUnreachableNeighbour(t *testing.T) {
 	for _, c := range []struct{ moe, larry, gary string }{
 		{"127.0.0.1", "192.0.2.1", "192.0.2.2"},
@@ -114,14 +112,14 @@ func TestUnreachableNeighbour(t *testing.T) {
 			if n := gary.countNotices("moe"); n != 1 || gary.countAlive() != 2 || moe.countAlive() != 1 {
 				t.Errorf("gary lists %d, moe %d; gary announced %+v", gary.countAlive(), moe.countAlive(), gary.received(node.Notice))
 			}
-			if moe.countNotices("left alone") > 0 { // the cause is moe's own address
+			if moe.countNotices("left alone") > 0 { // moe's own address is to blame
 				t.Errorf("moe announced %+v", moe.received(node.Notice))
 			}
 		}))
 	}
 }
 
-// unreachable is a transport that announces a wrong address, which refuses connections.
+// unreachable is a transport that advertises an address where nothing listens.
 type unreachable struct{ member.Transport }
 
 func (unreachable) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
@@ -130,9 +128,8 @@ func (unreachable) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 
 func announceWrongAddress(c *node.Config) { c.Network = unreachable{c.Network} }
 
-// A node announces an address at which it does not answer, for example because of a firewall. It
-// does not become a member, because the members would list it as failed again and again. Both sides
-// check the address, and the newcomer's error names the cause.
+// A node that can't be reached at its advertised address, say because of a firewall, must not become a member, or it
+// would keep being marked as failed. Whichever side has the bad address, the joiner must report it.
 func TestWrongAnnouncedAddress(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
@@ -163,8 +160,8 @@ func TestWrongAnnouncedAddress(t *testing.T) {
 	})
 }
 
-// If a node on another machine refuses the connection, the error names the likely cause and says
-// what to type on that machine.
+// When another machine refuses the connection, the notice must suggest using --bind there. A loopback address must get
+// no such hint.
 func TestHintForOtherMachine(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		gary := l.start("gary", joining("192.0.2.1:7001"))

@@ -12,8 +12,8 @@ import (
 	"parking/node/member"
 )
 
-// The connection breaks while a joiner receives the full state. The joiner discards the part that
-// it has received, and requests the state again. No node loses a vehicle.
+// If the connection drops during a state transfer, the joiner must discard the partial state and retry, without losing
+// a vehicle.
 func TestTransferBreaksOff(t *testing.T) {
 	for _, after := range []int64{20_000, 60_000, 120_000, 200_000} {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
@@ -37,8 +37,7 @@ func TestTransferBreaksOff(t *testing.T) {
 	}
 }
 
-// breakingTransport counts the bytes that a node reads on all its connections. When bytesLeft
-// reaches zero, it breaks the connection that the node is reading from.
+// breakingTransport resets one outgoing connection: the one being read when the shared bytesLeft runs out.
 type breakingTransport struct {
 	member.Transport
 	bytesLeft *atomic.Int64

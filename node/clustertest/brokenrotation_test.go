@@ -30,7 +30,7 @@ func stepName(req *wire.CookieRequest) string {
 	return "forget"
 }
 
-// cookieHook lets a test run its own code around each rotation step that another node requests.
+// cookieHook lets a test intercept each rotation step that a peer requests.
 type cookieHook struct {
 	wireconnect.PeerHandler
 	around func(ctx context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error)
@@ -40,8 +40,8 @@ func (h cookieHook) Cookie(ctx context.Context, req *connect.Request[wire.Cookie
 	return h.around(ctx, req, func() (*connect.Response[wire.CookieReply], error) { return h.PeerHandler.Cookie(ctx, req) })
 }
 
-// A node that rotates the cookie crashes after one of the steps. All other nodes then use the same
-// cookie.
+// If the node coordinating a rotation crashes midway, the survivors must agree on a cookie: the old one if the new one
+// was only staged, and otherwise the new one.
 func TestRotatingNodeCrashes(t *testing.T) {
 	testkit.NeedsLong(t, "runs a cluster for each moment of a crash")
 	for _, after := range []string{"stage", "use", "drop"} {
@@ -57,7 +57,7 @@ func TestRotatingNodeCrashes(t *testing.T) {
 						return cookieHook{h, func(_ context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
 							reply, err := step()
 							if stepName(req.Msg) == after {
-								if steps.Add(1) == 1 { // the first node has done this step
+								if steps.Add(1) == 1 { // as soon as one peer has done the step
 									go l.crash("moe")
 								}
 							}
@@ -92,8 +92,7 @@ func TestRotatingNodeCrashes(t *testing.T) {
 	}
 }
 
-// A node misses one step of a rotation. It catches up as soon as it reaches nodes that have done
-// the step.
+// A node that misses a rotation step must catch up by itself, and no node may be reported as failed meanwhile.
 func TestNodeMissesRotationStep(t *testing.T) {
 	for _, missed := range []string{"use", "drop"} {
 		t.Run(missed, func(t *testing.T) {
@@ -131,8 +130,7 @@ func TestNodeMissesRotationStep(t *testing.T) {
 	}
 }
 
-// If one node runs a version that cannot rotate cookies, the cluster refuses the rotation and keeps
-// its cookie.
+// If one node is too old to rotate cookies, the rotation must be refused and leave the cookie unchanged.
 func TestRotationWithOlderNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {

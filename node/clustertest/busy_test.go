@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// startWithDefaults starts a cluster with the product's own intervals, and waits until it is quiet.
+// startWithDefaults starts a cluster with the production gossip interval, and waits for it to go quiet.
 func (l *lab) startWithDefaults(size int, profile member.Profile) []*testNode {
 	l.configure = func(cfg *node.Config) { cfg.Gossip, cfg.Profile = 0, profile }
 	l.startTogether(size)
@@ -23,8 +23,8 @@ func (l *lab) startWithDefaults(size int, profile member.Profile) []*testNode {
 	return l.living()
 }
 
-// writeSteadily lets the writers take turns recording count entries, one per gap. It returns the sorted times until all
-// nodes had each entry.
+// writeSteadily records count entries, gap apart, rotating through writers. It returns how long each took to reach
+// every node, sorted.
 func (l *lab) writeSteadily(writers []*testNode, count int, gap time.Duration) (latencies []time.Duration) {
 	l.t.Helper()
 	var mu sync.Mutex
@@ -57,7 +57,8 @@ func (l *lab) writeSteadily(writers []*testNode, count int, gap time.Duration) (
 	return latencies
 }
 
-// A busy cluster gives up gossip's fast detours, but rounds and pulls still bring most changes within half a second.
+// A busy cluster stops relaying gossip immediately, but must still deliver 90% of changes within half a second despite
+// packet loss or a cut link.
 func TestBusyClusterDespiteFaults(t *testing.T) {
 	for _, c := range []struct {
 		size    int
@@ -87,13 +88,13 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 	}
 }
 
-// Nodes compare digests often after gossip, except during a stream of changes that shows no losses.
+// Nodes must compare digests often after gossip, except during a steady, loss-free stream of changes.
 func TestPullsDuringStream(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		gap         time.Duration
 		loss        float64
-		least, most int64 // pulls per node in ten seconds
+		least, most int64 // digest comparisons per node in ten seconds
 	}{
 		{"stream", 100 * time.Millisecond, 0, 4, 9},
 		{"lossy stream", 20 * time.Millisecond, 0.6, 12, 200},
@@ -106,7 +107,7 @@ func TestPullsDuringStream(t *testing.T) {
 				var comparisons atomic.Int64
 				for _, n := range nodes {
 					n.Bus.Pulled.Attach(func(e event.Pulled) {
-						if e.Outcome == event.Same { // gaps cause pulls, too, but those find something
+						if e.Outcome == event.Same { // leave out pulls that repair a gap
 							comparisons.Add(1)
 						}
 					})
@@ -120,7 +121,8 @@ func TestPullsDuringStream(t *testing.T) {
 	}
 }
 
-// A node that gets none of a writer's pushes sees no gaps. It still pulls often, while the others postpone their pulls.
+// A node that receives none of a writer's pushes sees no gaps, so it must keep pulling often even while the others
+// postpone their pulls.
 func TestStreamThatNeverArrives(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.startWithDefaults(3, node.Laptop)
@@ -132,7 +134,7 @@ func TestStreamThatNeverArrives(t *testing.T) {
 	})
 }
 
-// A failed pull suggests a broken link, so the node compares digests often again.
+// A failed pull suggests a broken link, so the node must stop postponing its pulls, even during a steady stream.
 func TestStreamWithBrokenLink(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.startWithDefaults(3, node.Laptop)
@@ -140,7 +142,7 @@ func TestStreamWithBrokenLink(t *testing.T) {
 		var pulls atomic.Int64
 		nodes[1].Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) })
 		l.writeSteadily(nodes[:1], 600, 100*time.Millisecond)
-		if got := pulls.Load(); got < 60 { // postponed pulls would make 30
+		if got := pulls.Load(); got < 60 { // postponing would give 30
 			t.Errorf("%d pulls in a minute, want more than one per second", got)
 		}
 	})

@@ -16,7 +16,6 @@ import (
 	"parking/node/core/peer"
 )
 
-// failingPulls refuses harry's pull requests as long as fails() returns true.
 type failingPulls struct {
 	wireconnect.PeerHandler
 	fails func() bool
@@ -29,7 +28,7 @@ func (f failingPulls) Pull(ctx context.Context, req *connect.Request[wire.PullRe
 	return f.PeerHandler.Pull(ctx, req, to)
 }
 
-// failPulls makes the named node refuse harry's pull requests as long as fails() returns true.
+// failPulls makes the named node, once started, reject harry's pulls whenever fails returns true.
 func (l *lab) failPulls(name string, fails func() bool) {
 	l.beforeRun = func(n *testNode) {
 		if n.Name() == name {
@@ -38,8 +37,7 @@ func (l *lab) failPulls(name string, fails func() bool) {
 	}
 }
 
-// cutAndRecord cuts the link between two nodes, and records vehicles on the second one. The first
-// node does not receive them.
+// cutAndRecord cuts the link between two nodes, then records 20 entries on the second.
 func (l *lab) cutAndRecord(larry, gary string) {
 	l.t.Helper()
 	l.cut([]string{larry}, []string{gary})
@@ -50,8 +48,7 @@ func (l *lab) cutAndRecord(larry, gary string) {
 	}
 }
 
-// For a while, a joiner cannot pull from one of the two members. During that time the joiner is not
-// ready for work, and does not claim gates.
+// While a joiner can't pull from a member with changes of its own, it must not report ready or run any gates.
 func TestJoinerCatchesUpLater(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var pulls atomic.Int64
@@ -79,8 +76,8 @@ func TestJoinerCatchesUpLater(t *testing.T) {
 	})
 }
 
-// A joiner can never pull from one of the members. It becomes ready when that member has gone, or
-// when it has received the member's changes from another node.
+// A joiner that can never pull from one member must still become ready once that member dies or its changes arrive
+// through another node.
 func TestJoinerStopsCatchingUp(t *testing.T) {
 	for _, gone := range []bool{true, false} {
 		t.Run(fmt.Sprint("gone ", gone), func(t *testing.T) {

@@ -27,8 +27,8 @@ func (l *lab) living() (out []*testNode) {
 	return out
 }
 
-// eventually waits until holds() returns true, and returns how long that took. It fails the test if
-// the given virtual time is not enough.
+// eventually polls holds until it returns true, and returns the virtual time that took. On timeout, it ends the test
+// with a dump of the cluster.
 func (l *lab) eventually(within time.Duration, what string, holds func() bool) time.Duration {
 	l.t.Helper()
 	begin := time.Now()
@@ -38,8 +38,8 @@ func (l *lab) eventually(within time.Duration, what string, holds func() bool) t
 	return time.Since(begin)
 }
 
-// settled waits until the cluster is stable: the live nodes list each other and no other node,
-// their replicas are equal, and each gate runs on exactly one node, which all nodes agree on.
+// settled waits until every live node lists the right number of members as alive, all digests match, and each gate runs on
+// exactly one node that they all agree on. It returns the time taken. Pass 0 to assert that the cluster has already settled.
 func (l *lab) settled(within time.Duration) time.Duration {
 	l.t.Helper()
 	return l.eventually(within, "a settled cluster", func() bool {
@@ -48,7 +48,7 @@ func (l *lab) settled(within time.Duration) time.Duration {
 	})
 }
 
-// dump describes the state of all live nodes, for failure messages.
+// dump describes every live node, for failure messages.
 func (l *lab) dump() string {
 	var b strings.Builder
 	for _, n := range l.living() {
@@ -82,7 +82,7 @@ func sameDigest(nodes ...*testNode) bool {
 // exactly once, on the node that all live nodes list as its owner.
 func (l *lab) gatesPerNode() (map[string]int, bool) { return gatesOn(l.living()...) }
 
-// gatesOn does the same as gatesPerNode for the given nodes only.
+// gatesOn is like gatesPerNode, but considers only the given nodes.
 func gatesOn(nodes ...*testNode) (map[string]int, bool) {
 	runs := make(map[lot.GateID]string)
 	has := make(map[string]int)
@@ -110,7 +110,7 @@ func gatesOn(nodes ...*testNode) (map[string]int, bool) {
 	return has, true
 }
 
-// owner returns the node that runs the gate.
+// owner returns a live node that is running g, and fails the test if there is none.
 func (l *lab) owner(g lot.GateID) *testNode {
 	l.t.Helper()
 	for _, n := range l.living() {
@@ -122,7 +122,7 @@ func (l *lab) owner(g lot.GateID) *testNode {
 	return nil
 }
 
-// allListAlive reports whether every live node lists n members as alive.
+// allListAlive reports whether every live node lists exactly n members as alive, itself included.
 func (l *lab) allListAlive(n int) bool {
 	for _, x := range l.living() {
 		if x.countAlive() != n {
@@ -132,7 +132,6 @@ func (l *lab) allListAlive(n int) bool {
 	return true
 }
 
-// countAlive returns how many members this node lists as alive.
 func (n *testNode) countAlive() (alive int) {
 	for _, m := range n.Members() {
 		if m.Status == member.Alive {
@@ -144,10 +143,9 @@ func (n *testNode) countAlive() (alive int) {
 
 func (n *testNode) has(p lot.Plate) bool { _, in := n.Vehicle(p); return in }
 
-// received returns the events that this node has announced. If the test names some kinds, it
-// returns only events of these kinds.
+// received returns the events that n has emitted since it started or since clearEvents, filtered by kind if any are given.
 func (n *testNode) received(kinds ...node.Kind) (out []node.Event) {
-	synctest.Wait() // wait until all events have arrived
+	synctest.Wait() // let pending events arrive
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, e := range n.events {
@@ -158,7 +156,6 @@ func (n *testNode) received(kinds ...node.Kind) (out []node.Event) {
 	return out
 }
 
-// clearEvents drops all events received so far.
 func (n *testNode) clearEvents() {
 	synctest.Wait()
 	n.mu.Lock()
@@ -170,7 +167,7 @@ func plate(i int) lot.Plate { return lot.Plate(fmt.Sprintf("CAR %d", i)) }
 
 func (l *lab) gateEpochs() string { return l.living()[0].gateEpochs() }
 
-// gateEpochs returns the owner and epoch of each gate in this node's view.
+// gateEpochs formats n's view of each gate's owners and epoch, so that a test can tell whether any gate has moved.
 func (n *testNode) gateEpochs() string {
 	var b strings.Builder
 	for _, g := range n.GateStates() {

@@ -9,16 +9,15 @@ import (
 	"parking/node/lab/fault"
 )
 
-// maxDials limits how often a node may dial one address within a second. The most frequent
-// legitimate caller checks every 5 ms whether a node that it has killed is gone.
+// maxDials is the most times a node may dial one address in a second. It leaves room for "kill-node", which checks
+// every 5 ms whether its victim is gone.
 const maxDials = 300
 
-// busyWriter is the number of changes after which a node may request pulls from its peers.
+// busyWriter is the number of writes after which a node is allowed a stream for asking slow peers to pull.
 const busyWriter = 2000
 
-// watchPushes records whether a node pushes directly to its peers. Such a node keeps a second stream open to each of
-// them. A node pushes directly if its configuration says so, if it sends the messages of the ledger "raft", if a
-// command waits for acknowledgements, or if the node writes so much that it asks its peers to pull.
+// watchPushes sets n.pushesDirectly once n has a reason to keep a second stream open to each peer: it uses fan-out or
+// Raft, waits for acknowledgements, or writes so much that it asks its peers to pull.
 func (n *testNode) watchPushes(cfg *node.Config) {
 	n.pushesDirectly.Store(cfg.Push == node.Fanout || cfg.Ledger == node.RaftLedger)
 	var recorded atomic.Int64
@@ -34,8 +33,8 @@ func (n *testNode) watchPushes(cfg *node.Config) {
 	})
 }
 
-// allowedStreams returns how many streams each node may keep open to another one, by address: one
-// for calls, and a second one if it pushes directly.
+// allowedStreams returns, by node address, how many streams that node may keep open to each peer: one for RPCs, plus
+// one if it pushes directly.
 func (l *lab) allowedStreams() map[string]int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,18 +48,18 @@ func (l *lab) allowedStreams() map[string]int {
 	return needs
 }
 
-// recordLoss records whether the test injects an effect that loses packets.
+// recordLoss must be called when injecting e, so that wantNoStreamLeaks can allow for packet loss.
 func (l *lab) recordLoss(e fault.Effect) {
 	if e.Drop > 0 {
 		l.hadLossyLink.Store(true)
 	}
 }
 
-// wantNoStreamLeaks fails the test if a node keeps more streams open than it needs. Short-lived
-// streams may stay open for 30 seconds.
+// wantNoStreamLeaks fails the test if a node keeps more streams open than it needs. Short-lived streams get at least 30
+// seconds to close.
 func (l *lab) wantNoStreamLeaks() {
 	patience := 30 * time.Second
-	if l.hadLossyLink.Load() { // a closed stream stays open until it has sent its lost bytes again
+	if l.hadLossyLink.Load() { // a closed stream lingers until it has retransmitted its lost bytes
 		patience += 2 * fault.MaxDelay
 	}
 	needs := l.allowedStreams()
@@ -80,8 +79,7 @@ func (l *lab) wantNoStreamLeaks() {
 	}
 }
 
-// wantPausesBetweenDials fails the test if a node dialled an address again and again without a
-// pause.
+// wantPausesBetweenDials fails the test if a node redialled an address in a tight loop.
 func (l *lab) wantPausesBetweenDials() {
 	ours := l.allowedStreams()
 	for link, n := range l.net.MostDials() {

@@ -18,7 +18,7 @@ type faultyGossip struct {
 	mu              sync.Mutex
 	rand            *rand.Rand
 	drop, duplicate float64
-	maxDelay        time.Duration // events get random delays up to this one, which reorder them
+	maxDelay        time.Duration // upper bound of a random delay, which reorders events
 }
 
 func (m *faultyGossip) Broadcast(b []byte) error {
@@ -36,7 +36,8 @@ func (m *faultyGossip) Broadcast(b []byte) error {
 	return nil
 }
 
-// disturbGossip makes gossip unreliable for all nodes that start later.
+// disturbGossip makes nodes started afterwards drop and duplicate their gossip events with the given probabilities, and
+// delay them. It overwrites l.beforeRun.
 func (l *lab) disturbGossip(drop, duplicate float64, maxDelay time.Duration) {
 	seed := l.seed
 	l.beforeRun = func(n *testNode) {
@@ -48,10 +49,10 @@ func (l *lab) disturbGossip(drop, duplicate float64, maxDelay time.Duration) {
 	}
 }
 
-// pushDirectly makes all nodes that start later push changes directly to each other.
+// pushDirectly makes nodes started afterwards use fan-out. It overwrites l.configure.
 func (l *lab) pushDirectly() { l.configure = func(c *node.Config) { c.Push = node.Fanout } }
 
-// All replicas soon have exactly the recorded changes, however badly gossip works.
+// Replicas must converge on exactly the recorded changes, however unreliable gossip is.
 func TestReplicasConverge(t *testing.T) {
 	for _, c := range []struct {
 		what   string
@@ -114,8 +115,7 @@ func TestReplicasConverge(t *testing.T) {
 	}
 }
 
-// Anti-entropy works in both directions: a node that never pulls receives changes when another node
-// pulls from it.
+// Anti-entropy must work both ways: a node that never initiates a pull must still catch up when a peer pulls from it.
 func TestNodeThatNeverPulls(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -130,7 +130,7 @@ func TestNodeThatNeverPulls(t *testing.T) {
 	})
 }
 
-// A node receives an event, and notices that an earlier event is missing. It pulls at once.
+// A node that notices a gap in the gossip must pull the missing change right away.
 func TestGapIsFilled(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var lossy *faultyGossip
@@ -160,7 +160,7 @@ func TestGapIsFilled(t *testing.T) {
 	})
 }
 
-// After a change a node pulls soon, even if all gossip is lost and the pull interval is an hour.
+// A write must trigger anti-entropy early, so that it spreads even with all gossip lost and an hour's pull interval.
 func TestPullSoonAfterChange(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -175,12 +175,12 @@ func TestPullSoonAfterChange(t *testing.T) {
 	})
 }
 
-// An entry reaches all nodes within milliseconds.
+// Entries must normally spread by gossip, which is much faster than waiting for a pull.
 func TestEntryReachesAllNodesAtOnce(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster(names("node-", 5)...)
-		// Gossip misses a node about once in a thousand times, and then a pull fetches the entry. A node pulls often only
-		// after it has received gossip, so the first entry may need the full interval between two pulls.
+		// Gossip misses a node about once in a thousand times, leaving the entry to a pull. Nodes pull often only after
+		// recent gossip, so this first entry may take a full pull interval.
 		if _, err := nodes[0].TrackEntry(t.Context(), "FIRST", 1); err != nil {
 			t.Fatal(err)
 		}
@@ -201,7 +201,7 @@ func TestEntryReachesAllNodesAtOnce(t *testing.T) {
 	})
 }
 
-// If a node writes faster than gossip can send, no change is lost.
+// No change may be lost when writes outpace gossip.
 func TestBurstOfWrites(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -217,7 +217,7 @@ func TestBurstOfWrites(t *testing.T) {
 		if n := nodes[1].Spaces().Taken; n != 20000 {
 			t.Errorf("%d vehicles, want 20000", n)
 		}
-		l.start("late") // right after full load
+		l.start("late") // join straight after the burst
 		t.Logf("a joiner right after: %v", l.settled(3*time.Second))
 	})
 }

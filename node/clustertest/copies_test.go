@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/fault"
 )
 
-// A member counts as a copy only if it answers, and one healthy member ends the wait for the others.
+// A member must count as a copy of the lot only if it replies. Once a healthy one has, FindCopies must not wait for the rest.
 func TestOnlyAnsweringMembersAreCopies(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = useLAN
@@ -34,7 +34,7 @@ func TestOnlyAnsweringMembersAreCopies(t *testing.T) {
 	})
 }
 
-// A Raft voter that has lost its log answers, but can't get the lot back without a quorum.
+// A Raft voter that has lost its log must not count as a copy: it replies, but can't recover the lot without a quorum.
 func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
@@ -52,7 +52,8 @@ func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
 	})
 }
 
-// A Raft follower counts if it is merely slow, but not if it can't catch up, even while it is listed as alive.
+// A lagging Raft follower must count as a copy if it is merely slow, but not if it can't catch up, even while it is
+// listed as alive.
 func TestLaggingFollowerMustCatchUp(t *testing.T) {
 	useRaft := func(c *node.Config) { c.Ledger = node.RaftLedger }
 	for name, c := range map[string]struct {

@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// startTogether starts nodes within 50 ms, and waits until they agree.
+// startTogether starts size nodes over about 50 ms, and waits for them to settle.
 func (l *lab) startTogether(size int) {
 	l.t.Helper()
 	for _, name := range names("node-", size) {
@@ -25,18 +25,18 @@ func (l *lab) startTogether(size int) {
 	l.settled(10 * time.Second)
 }
 
-// The connections and pulls decide how long a large cluster takes to start, and to replace a node. Unlike that time,
-// their numbers do not depend on the computer. go test -v prints them.
+// Startup must stay within a budget of connections and pulls, and so must the pulls after a crash. These counts
+// determine how long a large cluster takes but, unlike timings, don't depend on the machine. Use -v to see them.
 func TestCostOfStart(t *testing.T) {
 	for _, c := range []struct {
 		ledger             string
 		size               int
-		connections, pulls int // the limits for the start
+		connections, pulls int // upper limits for startup
 	}{
 		{node.Ledger, 3, 20, 10},
 		{node.Ledger, 10, 200, 80},
-		{node.Ledger, 30, 3 * 30 * 29 / 2, 180},   // three connections for each pair
-		{node.RaftLedger, 30, 4 * 30 * 29 / 2, 0}, // each node also has a lane to each other one
+		{node.Ledger, 30, 3 * 30 * 29 / 2, 180},   // three connections per pair
+		{node.RaftLedger, 30, 4 * 30 * 29 / 2, 0}, // plus a peer.Lane for Raft messages
 	} {
 		t.Run(fmt.Sprint(c.ledger, "/", c.size), func(t *testing.T) {
 			if c.ledger == node.RaftLedger {
@@ -56,13 +56,13 @@ func TestCostOfStart(t *testing.T) {
 				if connections > c.connections || started > c.pulls {
 					t.Errorf("%d connections and %d pulls, want at most %d and %d", connections, started, c.connections, c.pulls)
 				}
-				time.Sleep(3 * time.Second) // until the regular pulls have become rare
+				time.Sleep(3 * time.Second) // let anti-entropy back off
 				pulls.Store(0)
-				ignore[l.owner(1)]() // the goroutines of a crashed node go on for a while
+				ignore[l.owner(1)]() // a crashed node's goroutines linger
 				l.crash(l.owner(1).Name())
 				time.Sleep(100 * time.Millisecond)
 				t.Logf("%d pulls after a crash", pulls.Load())
-				if limit := int64(5 * c.size); pulls.Load() > limit { // three for the loss, one in return, and a regular one
+				if limit := int64(5 * c.size); pulls.Load() > limit { // per node: three for the failure, one reciprocal, one periodic
 					t.Errorf("%d pulls after a crash, want at most %d", pulls.Load(), limit)
 				}
 				t.Logf("settled after %v more", l.settled(3*time.Second))
@@ -71,7 +71,7 @@ func TestCostOfStart(t *testing.T) {
 	}
 }
 
-// In a large cluster, most nodes do not watch each other. Still all of them pull at once from a member that returns.
+// When a member returns, every node must pull from it promptly, even in a large cluster where most of them don't watch it.
 func TestReturnToLargeCluster(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(cfg *node.Config) { cfg.Pull = time.Hour }
@@ -83,7 +83,7 @@ func TestReturnToLargeCluster(t *testing.T) {
 		if _, err := lone.TrackEntry(t.Context(), "ALONE", 1); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute) // gossip has given up, and regular pulls have become rare
+		time.Sleep(time.Minute) // let gossip give up and anti-entropy back off
 		l.heal([]string{lone.Name()}, others)
 		l.eventually(2*time.Second, "equal digests", l.converged)
 	})

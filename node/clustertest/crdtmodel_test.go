@@ -121,7 +121,7 @@ func (m *crdtModel) checkFailure(x *request) {
 	case code == lot.Full && (!x.byGate || x.out || !x.wasFull):
 		m.failf("refused as full, but the lot was full on no node: %v", x)
 	case code == lot.Unknown && x.acks > 0: // written, but not acknowledged by enough nodes
-	case x.node.isEnding.Load() && (code == lot.Unreachable || code == lot.Unknown): // the node's leave overtook the request
+	case x.node.isEnding.Load() && (code == lot.Unreachable || code == lot.Unknown): // the node left mid-request
 	case code != lot.Present && code != lot.Absent && code != lot.Range && !x.byGate:
 		m.failf("refused for a reason that its node could not have: %v", x)
 	}
@@ -130,7 +130,7 @@ func (m *crdtModel) checkFailure(x *request) {
 // checkAcks checks that x's change reached its own node and at least x.acks others. had is the number of replicas that
 // have it. The caller must hold m.mu.
 func (m *crdtModel) checkAcks(x *request, had int) {
-	mayBeOthers := m.shortLogs && !x.exclusive // with x's change trimmed, x.dots may belong to a later request
+	mayBeOthers := m.shortLogs && !x.exclusive // if x's change was trimmed, x.dots may belong to a later request
 	if len(x.dots) > 0 && had <= x.acks && !mayBeOthers {
 		m.failf("accepted, but only %d nodes have it: %v", had, x)
 	}

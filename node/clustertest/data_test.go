@@ -24,13 +24,14 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// disks has a simulated disk for each node of a lab.
+// disks is a lab whose nodes have simulated disks, which survive restarts.
 type disks struct {
 	*lab
-	byName map[string]*disk.Memory // for the test's goroutine only
+	byName map[string]*disk.Memory // not safe for concurrent use
 }
 
-// addDisks gives each node of a lab a disk, whose journal needs a snapshot after segmentSize bytes.
+// addDisks gives every node started afterwards a disk and the given ledger. Journals take a snapshot after segmentSize
+// bytes; 0 means the default.
 func (l *lab) addDisks(ledger string, segmentSize int) *disks {
 	d, configure := &disks{l, make(map[string]*disk.Memory)}, l.configure
 	l.configure = func(c *node.Config) {
@@ -46,19 +47,19 @@ func (l *lab) addDisks(ledger string, segmentSize int) *disks {
 	return d
 }
 
-// kill ends a node like kill -9.
+// kill simulates kill -9, which preserves unsynced writes.
 func (d *disks) kill(name string) {
 	d.crash(name)
 	d.byName[name] = d.byName[name].AfterKill()
 }
 
-// cutPower ends a node, and drops a random part of what it has not synced.
+// cutPower crashes a node and discards a random subset of its unsynced writes.
 func (d *disks) cutPower(name string) {
 	d.crash(name)
 	d.byName[name] = d.byName[name].AfterPowerCut(d.rand)
 }
 
-// endAll ends nodes at the same moment, and waits until their goroutines have returned.
+// endAll saves the named nodes' histories, stops each node by calling how, and waits for them all to exit.
 func (d *disks) endAll(how func(name string), names ...string) {
 	var ended []*testNode
 	for _, name := range names {
@@ -79,7 +80,7 @@ func inLabWithEachLedger(t *testing.T, f func(t *testing.T, d *disks, ledger str
 	}
 }
 
-// startAll starts nodes at the same moment, and waits until they agree.
+// startAll is like cluster, but starts the nodes concurrently.
 func (l *lab) startAll(names ...string) (all []*testNode) {
 	l.t.Helper()
 	for _, name := range names {
@@ -106,8 +107,8 @@ func wantVehicles(t *testing.T, n *testNode, want int) {
 	}
 }
 
-// All nodes die or leave. Any two of them bring the lot back, even if the second one starts minutes later. The verdict
-// judges all processes together.
+// After every node has been killed or has left, restarting two of the three must bring the lot back, even if they start
+// minutes apart. The verdict must cover the earlier processes too.
 func TestLotComesBack(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, ledger string) {
 		names := []string{"larry", "gary", "harry"}
@@ -135,8 +136,8 @@ func TestLotComesBack(t *testing.T) {
 	})
 }
 
-// Only the disk of a dead node has a change. The verdict is inconclusive until this node is back, and is broken if the
-// disk has lost the change.
+// While a change exists only on a dead node's disk, the verdict must be inconclusive. If the node comes back without
+// it, the verdict must be broken.
 func TestVerdictOnDisks(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -160,7 +161,7 @@ func TestVerdictOnDisks(t *testing.T) {
 	})
 }
 
-// Without disks, the lot cannot go on after a majority of its voters has died. The verdict reports no broken promise.
+// Raft without disks doesn't promise to survive the loss of a majority, so the verdict must still be "kept".
 func TestVerdictAfterLostLogs(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
@@ -177,7 +178,7 @@ func TestVerdictAfterLostLogs(t *testing.T) {
 	})
 }
 
-// A node that has lost its directory starts with a new ID. The leader replaces the old ID by the new one at once.
+// A voter that has lost its data directory returns with a new ID, and must promptly get its vote and the lot back.
 func TestVoterWithEmptyDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)
@@ -190,7 +191,7 @@ func TestVoterWithEmptyDisk(t *testing.T) {
 	})
 }
 
-// A node with a disk prints a warning if another node has no disk.
+// A Raft node with a disk must warn, once, about a voter that has none.
 func TestNoticeOfVoterWithoutDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var notices logLines
@@ -204,8 +205,8 @@ func TestNoticeOfVoterWithoutDisk(t *testing.T) {
 	})
 }
 
-// Under "crdt", a node says that its directory has the lot of another cluster with the same name. It says nothing if
-// the running lot is its own, or has no vehicles.
+// A CRDT node must warn when it merges the lot on its disk with an unrelated one from a cluster of the same name,
+// unless that lot is empty.
 func TestNoticeOfOtherLot(t *testing.T) {
 	for running, want := range map[string]int{"its own": 0, "empty": 0, "another": 1} {
 		t.Run(running, func(t *testing.T) {
@@ -222,7 +223,7 @@ func TestNoticeOfOtherLot(t *testing.T) {
 				}
 				var notices *logLines
 				l.beforeRun = func(n *testNode) { notices = noticesOf(n) }
-				for _, want := range []int{want, 0} { // after the merge, the lot is its own
+				for _, want := range []int{want, 0} { // no second warning once the lots have merged
 					if d.startAll("larry"); notices.count("has another lot than the one that gary keeps") != want {
 						t.Errorf("the notices are %q", notices.all)
 					}
@@ -234,7 +235,7 @@ func TestNoticeOfOtherLot(t *testing.T) {
 	}
 }
 
-// Under "raft", a node whose directory has a lot that no user has changed joins the running lot.
+// A Raft node whose disk holds a different but unused lot must join the running one.
 func TestUnchangedLotOnDiskJoins(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)
@@ -249,11 +250,12 @@ func TestUnchangedLotOnDiskJoins(t *testing.T) {
 	})
 }
 
-// Under "crdt", a power cut may take the last second. The verdict knows of it by the boot of the computer.
+// A power cut may cost a CRDT node its last second of changes. The verdict must allow such a loss only if the change
+// was recent and the boot ID has changed.
 func TestVerdictAfterPowerCut(t *testing.T) {
 	for _, c := range []struct {
-		boot string        // of the second process
-		age  time.Duration // of the lost change
+		boot string        // boot ID after the restart
+		age  time.Duration // age of the lost change at the crash
 		want verdict.Level
 	}{
 		{"second", 0, verdict.Allowed},
@@ -285,7 +287,7 @@ func TestVerdictAfterPowerCut(t *testing.T) {
 	}
 }
 
-// A bootedArchive is the archive of a computer that knows its boot.
+// A bootedArchive is a history archive with a fake boot ID.
 type bootedArchive struct {
 	history.Archive
 	boot string
@@ -293,7 +295,7 @@ type bootedArchive struct {
 
 func (a bootedArchive) Boot() string { return a.boot }
 
-// After a reboot has removed the histories, the verdict says why it lacks them.
+// If a reboot wipes the histories but not the lot, the verdict must be inconclusive and say why.
 func TestVerdictAfterReboot(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -306,7 +308,7 @@ func TestVerdictAfterReboot(t *testing.T) {
 	})
 }
 
-// After a failed sync, the node confirms no change, and ends. The others go on.
+// After a failed fsync, a node must stop accepting writes and exit with the error, while the others stay available.
 func TestNodeEndsAfterFailedSync(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, ledger string) {
 		var fails atomic.Bool
@@ -340,16 +342,15 @@ func TestNodeEndsAfterFailedSync(t *testing.T) {
 	})
 }
 
-// Users record entries and exits at three nodes with the ledger "crdt", until all nodes end at the same moment. After
-// kill -9, the lot has every confirmed change. After a power cut, the lot has every change that a node had confirmed at
-// least a second earlier.
+// When all CRDT nodes die at once under load, every confirmed change must survive kill -9. A power cut may lose only
+// those confirmed in the last second.
 func TestDocumentSurvivesCrashes(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Spaces.Value = lot.MaxSpaces }
 		d, names := l.addDisks(node.Ledger, 2000), []string{"larry", "gary", "harry"}
 		all := d.startAll(names...)
 		for round := range 4 {
-			if d.rand.IntN(2) == 0 { // then only the disk of larry has its changes
+			if d.rand.IntN(2) == 0 { // so that only larry's disk has its changes
 				d.cut(names[:1], names[1:])
 			}
 			var users sync.WaitGroup
@@ -374,13 +375,13 @@ func TestDocumentSurvivesCrashes(t *testing.T) {
 	})
 }
 
-// A confirmedMovement is the last movement of a vehicle.
+// A confirmedMovement is a vehicle's last movement and the time it was confirmed.
 type confirmedMovement struct {
 	lot.Movement
 	at time.Time
 }
 
-// useUntilDeath lets vehicles enter at a node, and lets half of them leave again.
+// useUntilDeath records entries at n, and exits for about half of them, until n dies or a request fails.
 func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) {
 	r := rand.New(rand.NewPCG(d.seed, uint64(round)))
 	for ; ; time.Sleep(time.Duration(r.Int64N(int64(40 * time.Millisecond)))) {
@@ -396,7 +397,7 @@ func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) 
 	}
 }
 
-// A new node gets the lot as a whole state, and not as single changes. This state reaches its disk, too.
+// A joiner must persist a lot that it receives as a full state rather than as individual changes.
 func TestWholeStateReachesDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { private.SizesOf(c).Log = 2 })

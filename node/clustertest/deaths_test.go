@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// In a large cluster only a few nodes watch each node. The gates of a crashed node still move to
-// other nodes within a moment, even if all nodes that watched it have crashed too.
+// In a large cluster, each node has only three watchers. A crashed node's gates must still fail over quickly, even if
+// its watchers crash with it.
 func TestOwnerCrashesInLargeCluster(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		size := 40
@@ -27,13 +27,12 @@ func TestOwnerCrashesInLargeCluster(t *testing.T) {
 			l.await(n)
 		}
 		t.Logf("settled after %v", l.settled(30*time.Second))
-		// The gates must run elsewhere within 500 ms, while SWIM would need seconds to notice the
-		// crash. Gossip about it may be a little late, because so many nodes have just joined.
+		// SWIM would take seconds to notice the crash. Allow 500 ms, because gossip may lag after so many joins.
 		l.whileWatchingGates(4, 500*time.Millisecond, 0, func() {
 			l.crash("node-01")
 			t.Logf("settled after %v", l.settled(3*time.Second))
 		})
-		// The owner crashes together with the three nodes that watch it.
+		// Crash the owner together with its three watchers.
 		l.whileWatchingGates(4, 500*time.Millisecond, 50*time.Millisecond, func() {
 			living, owner := l.living(), l.owner(1)
 			at := slices.Index(living, owner) + len(living)
@@ -45,7 +44,7 @@ func TestOwnerCrashesInLargeCluster(t *testing.T) {
 	})
 }
 
-// A wrong report that a node is dead has no effect on nodes that reach it.
+// Nodes that can still reach a member must ignore a false report of its death.
 func TestWrongReportOfDeath(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -65,7 +64,7 @@ func TestWrongReportOfDeath(t *testing.T) {
 	})
 }
 
-// In a small cluster every node watches all others; in a larger one three nodes watch each node.
+// Each node must be watched by all the others in a small cluster, and by exactly three in a large one.
 func TestWatchedBy(t *testing.T) {
 	for _, c := range []struct{ size, watchers int }{{1, 0}, {2, 1}, {cluster.MaxWatchAll, cluster.MaxWatchAll - 1}, {cluster.MaxWatchAll + 1, 3}, {500, 3}} {
 		var all []string

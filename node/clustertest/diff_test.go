@@ -13,7 +13,6 @@ import (
 	"parking/node"
 )
 
-// summarize returns one short line for each change.
 func summarize(c node.Changes) (lines []string) {
 	for _, x := range c.First {
 		what := [...]string{crdt.Entry: "enter", crdt.Exit: "exit", crdt.Register: "set"}[x.Kind]
@@ -40,6 +39,7 @@ func (l *lab) must(errs ...error) {
 	}
 }
 
+// track records an entry for each plate at n, or an exit if out is set.
 func (n *testNode) track(t *testing.T, out bool, plates ...lot.Plate) {
 	t.Helper()
 	for _, p := range plates {
@@ -49,7 +49,7 @@ func (n *testNode) track(t *testing.T, out bool, plates ...lot.Plate) {
 	}
 }
 
-// isolate cuts a node off by an injected fault, and waits until all nodes have noticed.
+// isolate injects a partition around n, waits until every node has noticed, and then allows two seconds for failover.
 func (l *lab) isolate(n *testNode) {
 	l.t.Helper()
 	if unreached, err := n.Partition(l.t.Context(), [][]string{{n.Name()}}, "cut"); err != nil || len(unreached) > 0 {
@@ -66,15 +66,14 @@ func (l *lab) isolate(n *testNode) {
 	time.Sleep(2 * time.Second)
 }
 
-// healAll heals all injected faults, and waits until the cluster is stable.
+// healAll heals every injected link fault from n, and waits for the cluster to settle.
 func (l *lab) healAll(n *testNode) {
 	l.t.Helper()
 	l.healLinks(n, node.Selection{All: true})
 	l.settled(5 * time.Second)
 }
 
-// During a partition, the command diff lists the changes that only one of two nodes has. It does
-// not change either node.
+// During a partition, "diff" must list the changes that only one side has, without modifying either replica.
 func TestDiffDuringPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -118,10 +117,10 @@ func TestDiffDuringPartition(t *testing.T) {
 	})
 }
 
-// The command diff does not make the other node pull the changes that it lacks.
+// Running "diff" must not prompt either node to pull the changes it is missing.
 func TestDiffCausesNoPull(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.disturbGossip(1, 0, 0) // gossip loses all events
+		l.disturbGossip(1, 0, 0) // drop all gossip
 		l.configure = func(c *node.Config) { c.Pull = time.Hour }
 		larry, gary := l.start("larry"), l.start("gary")
 		time.Sleep(10 * time.Second)
@@ -139,8 +138,7 @@ func TestDiffCausesNoPull(t *testing.T) {
 	})
 }
 
-// If the logs no longer hold all differences between two nodes, the command diff compares their
-// current states instead.
+// When the logs have been trimmed too far to show every difference, "diff" must fall back to comparing full states.
 func TestDiffOfWholeStates(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -211,7 +209,7 @@ func TestDiffRefusesUnreachableNodes(t *testing.T) {
 				t.Errorf("%s: %v, want %s", name, err, want.text)
 			}
 		}
-		l.cut([]string{"larry"}, []string{"harry"}) // the network itself, without an injected fault
+		l.cut([]string{"larry"}, []string{"harry"}) // a real outage, which unlike an injected cut blocks "diff" too
 		begin := time.Now()
 		if _, err := larry.Diff(t.Context(), "harry"); !errors.Is(err, lot.Unreachable) || time.Since(begin) > 5*time.Second {
 			t.Errorf("out of reach: %v after %v", err, time.Since(begin))

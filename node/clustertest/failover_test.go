@@ -9,8 +9,7 @@ import (
 	"parking/node"
 )
 
-// A crashed process is noticed at once, without SWIM's timeout. The other nodes take over its gates
-// within 100 ms, evenly.
+// A crashed node's gates must be spread evenly over the survivors within 100 ms, long before SWIM would time out.
 func TestGateOwnerCrashes(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -65,7 +64,7 @@ func TestTwoOfFiveCrash(t *testing.T) {
 	})
 }
 
-// The node that takes over the gates crashes too, at any moment of the failover.
+// Failover must complete even if a node that is taking over gates crashes partway through.
 func TestSuccessorCrashes(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry", "barry")
@@ -79,7 +78,7 @@ func TestSuccessorCrashes(t *testing.T) {
 	})
 }
 
-// SWIM notices a node that runs but does not answer.
+// An owner that goes silent refuses no connections, so failover must fall back on SWIM.
 func TestGateOwnerHangs(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -92,7 +91,7 @@ func TestGateOwnerHangs(t *testing.T) {
 	})
 }
 
-// A node lists a live member as failed by mistake. It corrects this as soon as the member answers.
+// A node that wrongly marks a live member as failed must quickly correct itself.
 func TestLiveNodeListedAsFailed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -102,7 +101,7 @@ func TestLiveNodeListedAsFailed(t *testing.T) {
 	})
 }
 
-// The last remaining node runs all gates.
+// The last survivor must run all the gates.
 func TestAllButOneCrash(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster(names("node-", 5)...)
@@ -116,8 +115,8 @@ func TestAllButOneCrash(t *testing.T) {
 	})
 }
 
-// A crash causes one event for the failed node, with the cause and the number of live nodes, and
-// one event for each node that takes over gates.
+// A crash must produce exactly one failure event, with the cause and the number of survivors, and one event per node
+// that takes over gates.
 func TestEventsOfCrash(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -131,7 +130,7 @@ func TestEventsOfCrash(t *testing.T) {
 		nodes[1].clearEvents()
 		l.crash("larry")
 		l.settled(3 * time.Second)
-		time.Sleep(20 * time.Second) // wait until SWIM has noticed the failure too
+		time.Sleep(20 * time.Second) // SWIM's later detection must not add an event
 		failed := nodes[1].received(node.NodeFailed)
 		if len(failed) != 1 || failed[0].Node != "larry" || failed[0].Reason != "connection refused" || failed[0].Count != 2 {
 			t.Errorf("gary announced the crash with %+v", failed)

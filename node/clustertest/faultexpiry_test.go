@@ -10,8 +10,7 @@ import (
 	"parking/node/lab/fault"
 )
 
-// When a node restarts, all nodes remove the faults on its links, and the other nodes announce
-// this.
+// Restarting a node must clear the faults on its links, and only those. The other nodes must report them as healed.
 func TestFaultsEndAtARestart(t *testing.T) {
 	for name, port := range map[string]int{"the same port": 7001, "another port": 7010} {
 		t.Run(name, func(t *testing.T) {
@@ -39,8 +38,7 @@ func TestFaultsEndAtARestart(t *testing.T) {
 	}
 }
 
-// A user injects a fault after a node has restarted. The fault stays, even on nodes that notice the
-// restart later.
+// A fault injected just after a restart must stay in force, even on nodes that only then learn of the restart.
 func TestFaultsAfterARestartStay(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -58,8 +56,8 @@ func TestFaultsAfterARestartStay(t *testing.T) {
 	})
 }
 
-// When a node leaves, the others remove the faults on its links. The command partition does not
-// report dead nodes as unreached.
+// When a node leaves, the faults on its links must be cleared. A later "partition" must not report departed or dead
+// nodes as unreached.
 func TestFaultsEndWhenANodeLeaves(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry", "moe")

@@ -95,7 +95,7 @@ type probeResult struct {
 	isAnswered bool
 }
 
-// measure sends a probe and an RPC through from's own transport. It always waits out patience, so it sees duplicates.
+// measure sends a probe and an RPC through the sender's own transport. It always waits the full timeout, to catch duplicates.
 func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeResult) {
 	p.mu.Lock()
 	p.count++

@@ -13,6 +13,8 @@ import (
 	"parking/node/lab/fault"
 )
 
+// inject applies e to links through a fault command at n, and fails the test unless it succeeds everywhere. what is the
+// fault's label in "faults".
 func (l *lab) inject(n *testNode, what string, e fault.Effect, links ...fault.Link) {
 	l.t.Helper()
 	all := make(map[fault.Link]fault.Effect)
@@ -26,7 +28,8 @@ func (l *lab) inject(n *testNode, what string, e fault.Effect, links ...fault.Li
 	}
 }
 
-// healLinks heals the selected links by an order at node n, and returns the links that had faults.
+// healLinks runs "heal" at n and returns the healed links, as in "[larry>gary]". It fails the test if any node is
+// unreached or stays disconnected.
 func (l *lab) healLinks(n *testNode, which node.Selection) string {
 	l.t.Helper()
 	healed, unreached, apart, err := n.Heal(l.t.Context(), which)
@@ -56,8 +59,7 @@ func (l *lab) wantActiveFaults(n *testNode, want ...string) {
 	}
 }
 
-// reasons returns the reason of each event of kind k that n has received, together with the node at
-// which a user gave the order.
+// reasons returns n's events of kind k as "REASON NODE". For a fault, NODE is where the command was typed.
 func (n *testNode) reasons(k node.Kind) (all []string) {
 	for _, e := range n.received(k) {
 		all = append(all, strings.TrimSpace(e.Reason+" "+e.Node))
@@ -65,8 +67,8 @@ func (n *testNode) reasons(k node.Kind) (all []string) {
 	return all
 }
 
-// All nodes notice and announce a partition, and both sides continue to work. After a heal at any
-// node, they form one cluster again at once.
+// Every node must notice a partition, and both sides must keep accepting writes. A heal, even from the other side, must
+// promptly reunite them.
 func TestPartitionAndHeal(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -85,7 +87,7 @@ func TestPartitionAndHeal(t *testing.T) {
 		for _, n := range all {
 			want := []string{"partition larry gary"}
 			if n == gary {
-				want = nil // the answer to the command has told gary's user already
+				want = nil // gary issued the command, so it needs no event
 			}
 			if got := n.reasons(node.FaultInjected); !slices.Equal(got, want) {
 				t.Errorf("%s announced the faults %q, want %q", n.Name(), got, want)
@@ -123,8 +125,7 @@ func TestPartitionAndHeal(t *testing.T) {
 	})
 }
 
-// One direction of the link between two nodes is cut. Because a third node reaches both, neither of
-// them counts as failed, and all changes arrive.
+// A one-way cut between two nodes must not cause failures or lose changes while a third node can reach both.
 func TestOneWayCutAmongThreeNodes(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -148,8 +149,7 @@ func TestOneWayCutAmongThreeNodes(t *testing.T) {
 	})
 }
 
-// One direction of the link between the only two nodes is cut. Each node then lists the other one
-// as failed, although the other direction still works.
+// With no third node to relay, a one-way cut must make both nodes mark each other as failed until it heals.
 func TestOneWayCutBetweenTwoNodes(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -165,8 +165,8 @@ func TestOneWayCutBetweenTwoNodes(t *testing.T) {
 	})
 }
 
-// A fault can lose the changes that one node pushes to another, even if a third node forwards them. The nodes still see
-// each other, and a pull repairs the loss.
+// DropPushes must drop a node's changes on the way to one peer, even when a third node relays them. Membership must be
+// unaffected, and a pull must repair the loss.
 func TestLostPushes(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {
@@ -182,7 +182,7 @@ func TestLostPushes(t *testing.T) {
 					t.Errorf("gary sees failed members: %v", failed)
 				}
 				l.healLinks(all[0], node.Selection{All: true})
-				all[0].track(t, false, "DEF") // with Fanout, larry now knows that a push has failed, and makes gary pull
+				all[0].track(t, false, "DEF") // under Fanout, the push after a failed one makes gary pull
 				l.settled(10 * time.Second)
 				all[0].track(t, false, "GHI")
 				l.settled(10 * time.Second)
@@ -192,7 +192,7 @@ func TestLostPushes(t *testing.T) {
 	}
 }
 
-// A heal of some links leaves the faults of other links in force.
+// Healing some links must leave the faults on the others in force.
 func TestHealSelectedLinks(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -221,8 +221,7 @@ func TestHealSelectedLinks(t *testing.T) {
 	})
 }
 
-// An order to inject a fault reports the nodes that it does not reach. If one node refuses the
-// fault, no node keeps it.
+// Fault commands must report the nodes they couldn't reach. If any node refuses a fault, it must not take effect anywhere.
 func TestOrdersReportUnreachedNodes(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -263,7 +262,7 @@ func TestOrdersReportUnreachedNodes(t *testing.T) {
 	})
 }
 
-// If one node has too many faults, no node accepts another fault.
+// Once fault.MaxFaults are in force, the next fault must be refused.
 func TestTooManyFaults(t *testing.T) {
 	needsLongWithoutRace(t, "injects 256 faults one by one; TestManyFaults of node/lab/fault fills a table at once")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -284,8 +283,8 @@ func TestTooManyFaults(t *testing.T) {
 	})
 }
 
-// If a clock is wrong, its node records wrong times. Causality is still right: an exit removes the
-// entry that its node has seen.
+// A skewed clock must affect timestamps but not causality: an exit must remove an entry that its node has seen, even if
+// it appears to come first.
 func TestWrongClocks(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -297,7 +296,7 @@ func TestWrongClocks(t *testing.T) {
 			t.Errorf("larry's clock is off by 5m, but its entry by %v", v.Since.Sub(at))
 		}
 		l.eventually(2*time.Second, "equal digests", l.converged)
-		gary.track(t, true, "AHEAD") // by the clocks, this is 1h5m before the entry
+		gary.track(t, true, "AHEAD") // timestamped 1h5m before the entry
 		l.eventually(2*time.Second, "equal digests", l.converged)
 		if larry.has("AHEAD") {
 			t.Error("the exit has not removed the entry")

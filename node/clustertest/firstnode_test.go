@@ -10,8 +10,8 @@ import (
 	"parking/node"
 )
 
-// startClass starts three nodes with disks on separate machines, and spreads the gates. Only larry has no --join.
-// The returned function starts a node again with the same flags.
+// startClass starts three nodes with disks on separate machines, and rebalances the gates. The other two --join larry.
+// restart starts a node again with the same address and flags.
 func startClass(t *testing.T, l *lab) (d *disks, restart func(name string) *testNode) {
 	l.configure = func(c *node.Config) { c.Directory = nil }
 	d = l.addDisks(node.Ledger, 0)
@@ -38,7 +38,7 @@ func gateHolders(n *testNode) map[lot.GateID]lot.Host {
 	return gates.Holders(n.Replica.Site(), n.View.Live())
 }
 
-// The first node runs every gate while it is alone, and gives them all back once the others have found it.
+// The first node has no --join, so it restarts alone and runs every gate. It must give them all back once the others find it.
 func TestFirstNodeReturnsGates(t *testing.T) {
 	for name, stop := range map[string]func(*lab, *disks){
 		"quit":          func(l *lab, _ *disks) { l.leave("larry") },
@@ -62,7 +62,7 @@ func TestFirstNodeReturnsGates(t *testing.T) {
 	}
 }
 
-// When the whole cluster restarts, the previous owners are gone, so the first node's gates stay put.
+// When the whole cluster restarts, the previous owners are gone, so the first node must keep all the gates.
 func TestFirstNodeKeepsOrphanedGates(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		d, restart := startClass(t, l)

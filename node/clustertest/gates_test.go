@@ -25,7 +25,7 @@ func gateIDs(from, to int) (out []lot.GateID) {
 	return out
 }
 
-// A gate can be called from any node. Each refusal has its own code and text, and changes nothing.
+// Every gate must be usable from every node, and give the right code and message for each kind of refusal.
 func TestGateCallsFromAnyNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -79,9 +79,8 @@ func TestGateCallsFromAnyNode(t *testing.T) {
 	})
 }
 
-// 110 vehicles enter one gate from all nodes at once. The gate admits exactly as many as there are
-// spaces and refuses the others. The system that parking replaces admitted 101 vehicles through one
-// gate, and 113 through three nodes.
+// Concurrent entries through one gate, from every node, must fill the lot exactly. The system that parking replaces
+// admitted 101 vehicles to 100 spaces through one gate, and 113 through three nodes.
 func TestLotNeverOverfills(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -107,8 +106,7 @@ func TestLotNeverOverfills(t *testing.T) {
 	})
 }
 
-// A gate crashes while users call it. It starts again, each call gets an answer, and all answers
-// are right.
+// A gate that crashes under load must restart, and must never report an outcome that contradicts the lot.
 func TestGateCrashesUnderLoad(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -143,8 +141,8 @@ func TestGateCrashesUnderLoad(t *testing.T) {
 	})
 }
 
-// A gate that keeps crashing waits longer before each restart. Its callers get an answer within a
-// limited time, and the other gates and the node are not affected.
+// A gate in a crash loop must restart with a backoff. Calls to it must return in bounded time, and the other gates must
+// be unaffected.
 func TestGateCrashLoop(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -193,8 +191,8 @@ func TestGateCrashLoop(t *testing.T) {
 	})
 }
 
-// Users move a single gate, or spread all gates evenly. During a move a gate has no owner for at
-// most 10 ms. A node that joins gets no gates until a user moves some.
+// Moving or rebalancing gates must never leave one down for more than 10 ms, or running on two nodes. A node that joins
+// must not be given any automatically.
 func TestMoveAndRebalance(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "barry")
@@ -248,8 +246,7 @@ func TestMoveAndRebalance(t *testing.T) {
 	})
 }
 
-// On a slow network, it takes a while to move a gate. The old owner must not start the gate again
-// in the meantime.
+// While a move is in flight on a slow network, the old owner must not restart the gate.
 func TestMoveOnSlowNetwork(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -271,8 +268,7 @@ func TestMoveOnSlowNetwork(t *testing.T) {
 	})
 }
 
-// Before the new owner of a gate admits its first vehicle, it has all entries that the old owner
-// admitted. This is true even if all gossip is lost.
+// A gate's new owner must have all of the old owner's entries before it admits a vehicle, even if all gossip is lost.
 func TestNewOwnerHasAllAdmissions(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -294,8 +290,8 @@ func TestNewOwnerHasAllAdmissions(t *testing.T) {
 	})
 }
 
-// A gate's node does not answer. Within a limited time the caller learns that the gate is
-// unreachable or that the outcome is unknown. It never gets a wrong refusal.
+// A call to a gate on a silent node must return in bounded time. If it fails, the error must be "unknown", or
+// "unreachable" if the vehicle definitely didn't enter.
 func TestGateOnUnreachableNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -343,7 +339,7 @@ func TestGateOnUnreachableNode(t *testing.T) {
 	})
 }
 
-// A call to a gate on an unreachable node ends as soon as the context of the call ends.
+// A call to an unreachable gate must return as soon as its context is done.
 func TestCancelledGateCall(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -358,7 +354,7 @@ func TestCancelledGateCall(t *testing.T) {
 	})
 }
 
-// Two nodes rebalance at once, and both succeed.
+// Concurrent rebalances must both succeed, and leave gates on every node.
 func TestConcurrentRebalances(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary", "harry")
@@ -378,8 +374,7 @@ func TestConcurrentRebalances(t *testing.T) {
 	})
 }
 
-// When Move returns, the node that ordered the move lists the new owner of the gate, even while
-// nodes write many other changes.
+// By the time Move returns, the calling node must list the new owner, even under heavy write load.
 func TestCallerSeesItsMove(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.net.SetDelay(5 * time.Millisecond)
@@ -409,8 +404,7 @@ func TestCallerSeesItsMove(t *testing.T) {
 	})
 }
 
-// A gate knows all earlier writes of its caller, even if it runs on another node and all gossip is
-// lost.
+// A gate must see its caller's earlier writes, even if it runs on another node and all gossip is lost.
 func TestGateSeesCallersWrites(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -443,7 +437,7 @@ func TestGateSeesCallersWrites(t *testing.T) {
 	})
 }
 
-// If the node of a gate cannot pull the caller's latest writes, the gate decides without them.
+// If a gate's node can't pull the caller's latest writes, the gate must decide without them.
 func TestGateDoesNotWaitForCaller(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary")

@@ -10,16 +10,16 @@ import (
 	"parking/node/member"
 )
 
-// gateWatch records every millisecond which nodes run each gate.
+// A gateWatch samples, every millisecond, which nodes are running each gate.
 type gateWatch struct {
 	stop chan struct{}
 	wg   sync.WaitGroup
 
-	gap     map[lot.GateID]time.Duration // the longest time during which the gate ran on no node
-	overlap map[lot.GateID]time.Duration // the longest time during which it ran on two nodes that list each other
+	gap     map[lot.GateID]time.Duration // longest time spent running nowhere
+	overlap map[lot.GateID]time.Duration // longest time spent on two nodes that list each other
 }
 
-// watchGates starts to watch gates 1 to n on all live nodes.
+// watchGates starts watching gates 1 to n. The caller must call end.
 func (l *lab) watchGates(n int) *gateWatch {
 	w := &gateWatch{
 		stop: make(chan struct{}),
@@ -56,8 +56,7 @@ func (l *lab) watchGates(n int) *gateWatch {
 	return w
 }
 
-// end stops the watch. It returns the longest time that any gate had no owner, and the longest time
-// that any gate had two owners.
+// end stops the watch and returns the longest gap and overlap of any gate.
 func (w *gateWatch) end() (gap, overlap time.Duration) {
 	close(w.stop)
 	w.wg.Wait()
@@ -77,14 +76,14 @@ func (n *testNode) lists(o *testNode) bool {
 	return false
 }
 
-// whileWatchingGates calls f while it watches the gates. The test fails if a gate has no owner for
-// longer than gap, or two owners for longer than overlap.
+// whileWatchingGates calls f, and fails the test if meanwhile a gate runs nowhere for longer than gap, or on two nodes
+// that list each other for longer than overlap.
 func (l *lab) whileWatchingGates(gates int, gap, overlap time.Duration, f func()) {
 	l.t.Helper()
 	w := l.watchGates(gates)
 	var g, o time.Duration
 	func() {
-		defer func() { g, o = w.end() }() // runs even if f ends the test
+		defer func() { g, o = w.end() }() // even if f calls t.Fatal
 		f()
 	}()
 	l.t.Logf("longest time without an owner: %v, with two: %v", g, o)

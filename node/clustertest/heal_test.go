@@ -8,7 +8,7 @@ import (
 	"parking/node"
 )
 
-// A heal reaches the nodes on all sides of a partition.
+// One heal must reach every side of a three-way partition.
 func TestHealReachesAllSides(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -41,8 +41,7 @@ func TestHealReachesAllSides(t *testing.T) {
 	})
 }
 
-// With the CRDT ledger, a node records an entry even if the lot is full. Its answer says by how
-// many vehicles the lot is overbooked.
+// Under the CRDT ledger, TrackEntry must succeed even if the lot is full, and report how far over capacity it is.
 func TestEntryIntoFullLotStays(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary")

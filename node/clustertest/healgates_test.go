@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// After a heal, each gate stays on the node with the higher claim. The old owner must not take the
-// gate back, even if it notices that the other node is alive before it receives the claim.
+// After a heal, each gate must stay with the higher claim. The old owner must not take it back, even if it sees the new
+// owner alive before the claim arrives.
 func TestGatesStayAfterHeal(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -28,11 +28,11 @@ func TestGatesStayAfterHeal(t *testing.T) {
 	})
 }
 
-// A node that is cut off declares the others dead, and still gossips that if the cut heals at once. These others have
-// reached each other all the time, so they must not believe it, and take each other's gates.
+// An isolated node declares the others dead, and is still gossiping that if the cut heals soon after. The others never
+// lost contact, so they must not believe it and take over each other's gates.
 func TestHealSpreadsNoRumourOfDeath(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
-		l.configure = func(c *node.Config) { c.Gossip = 70 * time.Millisecond } // so that the heal overtakes the gossip
+		l.configure = func(c *node.Config) { c.Gossip = 70 * time.Millisecond } // slow enough for the heal to come first
 		all := l.cluster("larry", "gary", "harry")
 		larry, gary, harry := all[0], all[1], all[2]
 		if _, err := larry.Partition(t.Context(), [][]string{{"larry"}}, "cut"); err != nil {
@@ -43,7 +43,8 @@ func TestHealSpreadsNoRumourOfDeath(t *testing.T) {
 			return once && larry.countAlive() == 1
 		})
 		before := gary.gateEpochs()
-		// With both directions, the nodes would reconnect in no virtual time, before the next round of gossip.
+		// Heal only larry's outgoing links at first. Otherwise the nodes would reconnect instantly, before the next
+		// gossip round.
 		l.healLinks(larry, node.Selection{Links: []fault.Link{{From: "larry", To: "gary"}, {From: "larry", To: "harry"}}})
 		time.Sleep(time.Second)
 		l.healAll(larry)

@@ -29,8 +29,7 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// A node that has the cookie sends invalid events. The others refuse them, count them and log at
-// most one line a second. The lot does not change.
+// Invalid events from a node that knows the cookie must be refused and counted, without changing the lot or flooding the log.
 func TestHostileEvents(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes, gossip := l.clusterWithMallory()
@@ -38,7 +37,7 @@ func TestHostileEvents(t *testing.T) {
 		if _, err := larry.TrackEntry(t.Context(), "HONEST", 1); err != nil {
 			t.Fatal(err)
 		}
-		invalid := encodeEntry("mallory", 1, 1, strings.Repeat("long", 50)) // peers record its dot, but not its plate
+		invalid := encodeEntry("mallory", 1, 1, strings.Repeat("long", 50)) // plate too long, so peers record only the dot
 		if err := gossip.Broadcast(invalid); err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +47,7 @@ func TestHostileEvents(t *testing.T) {
 		for i := range garbage {
 			garbage[i] = byte(l.rand.Uint32())
 		}
-		garbage[0] = 5 // the first byte of a batch of changes
+		garbage[0] = 5 // header byte of a batch of changes
 		unknown := append([]byte{3}, garbage...)
 		bad := [][]byte{
 			garbage,
@@ -86,15 +85,14 @@ func TestHostileEvents(t *testing.T) {
 	})
 }
 
-// encodeEntry returns a gossip event with one entry that the given replica seems to have made.
+// encodeEntry forges a gossip event holding one entry from the given replica.
 func encodeEntry(node string, inc, seq uint64, plate string) []byte {
 	return crdt.Encode([]crdt.Mutation{{
 		Dot: crdt.Dot{Replica: crdt.NewReplica(node, inc), Seq: seq}, Stamp: 1, Kind: crdt.Entry, Plate: lot.Plate(plate), Gate: 1,
 	}})
 }
 
-// The node mallory forges an entry that seems to come from larry. Only larry refuses it. larry
-// still receives all other changes from the nodes that have accepted the forged entry.
+// A node must refuse an entry forged in its own name, yet still pull honest changes from peers that can't tell it is forged.
 func TestForgedDot(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var gossip replicate.Gossip
@@ -103,7 +101,7 @@ func TestForgedDot(t *testing.T) {
 				if n.Name() == "mallory" {
 					gossip = g
 				}
-				return &faultyGossip{Gossip: g, rand: mathrand.New(mathrand.NewPCG(1, 2)), drop: 1} // no gossip arrives
+				return &faultyGossip{Gossip: g, rand: mathrand.New(mathrand.NewPCG(1, 2)), drop: 1} // only the forgery gets through
 			})
 		}
 		nodes := l.cluster("larry", "gary", "mallory")
@@ -131,8 +129,7 @@ func TestForgedDot(t *testing.T) {
 	})
 }
 
-// A node refuses a forged dot with its own name. It still accepts a full state from a node that has
-// the forged dot.
+// A node that has refused a dot forged in its name must still accept a full state that includes that dot.
 func TestForgedDotBeforeFullState(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes, gossip := l.clusterWithMallory()
@@ -144,7 +141,7 @@ func TestForgedDotBeforeFullState(t *testing.T) {
 		l.leave("mallory")
 		l.cut([]string{"larry"}, []string{"gary"})
 		time.Sleep(3 * time.Second)
-		for i := range 1500 { // more than the log holds, so only a full state brings larry up to date
+		for i := range 1500 { // overflow the log, so that larry needs a full state
 			if _, err := gary.TrackEntry(t.Context(), plate(i), 1); err != nil {
 				t.Fatal(err)
 			}
@@ -168,8 +165,8 @@ func TestForgedDotBeforeFullState(t *testing.T) {
 	})
 }
 
-// Because of two forged entries, larry and gary can never have equal digests. They must not pull
-// from each other all the time because of that.
+// If larry and gary each refuse a forgery that the other accepts, their digests can never match. That must not cause a
+// pull storm.
 func TestTwoForgedDots(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes, gossip := l.clusterWithMallory()
@@ -187,8 +184,7 @@ func TestTwoForgedDots(t *testing.T) {
 	})
 }
 
-// clusterWithMallory starts larry, gary and mallory. Through the returned gossip, a test can send
-// any event as mallory.
+// clusterWithMallory starts larry, gary and mallory. Use gossip to broadcast arbitrary events as mallory.
 func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) {
 	l.t.Helper()
 	l.beforeRun = func(n *testNode) {
@@ -199,8 +195,7 @@ func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) 
 	return l.cluster("larry", "gary", "mallory"), gossip
 }
 
-// peerClient returns a function that connects to a node. The node accepts the client's certificate
-// as that of another node, although the client runs no Serf agent.
+// peerClient returns a dialer for RPCs that authenticates as the named node, but runs no Serf agent and so never joins.
 func (l *lab) peerClient(name string) (dial func(addr string) *peer.Link) {
 	l.t.Helper()
 	host, err := l.net.Host("10.0.0.9", 9000)
@@ -220,7 +215,7 @@ func (d rawDialer) Dial(addr, name string, timeout time.Duration) (net.Conn, err
 	return d.DialAddressTimeout(memberlist.Address{Addr: addr, Name: name}, timeout)
 }
 
-// A node refuses calls with invalid arguments within a limited time, and says why.
+// RPCs with invalid arguments must be refused promptly, and must not move any gates.
 func TestHostileCalls(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -249,7 +244,7 @@ func TestHostileCalls(t *testing.T) {
 			req := &wire.PassRequest{Gate: 1, Plate: p}
 			r, err := link.Pass(ctx, connect.NewRequest(req))
 			if _, cannot := proto.Marshal(req); cannot != nil {
-				continue // Protobuf cannot encode this plate
+				continue // Protobuf rejects invalid UTF-8
 			}
 			if err != nil || r.Msg.GetVerdict().GetCode() != string(lot.Usage) {
 				t.Errorf("the plate %q was answered %v, %v", p, r, err)
@@ -275,9 +270,8 @@ func TestHostileCalls(t *testing.T) {
 	})
 }
 
-// On the streams for direct pushes, a node refuses malformed messages, impossible changes and
-// clients without the cookie. It counts and logs each of them, and its lot does not change. Sending
-// a valid message again has no effect.
+// On a direct push stream, malformed messages, impossible changes and clients without the cookie must be refused and
+// counted, leaving the lot unchanged. Valid pushes must be idempotent.
 func TestHostilePushStreams(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -306,7 +300,7 @@ func TestHostilePushStreams(t *testing.T) {
 			t.Cleanup(func() { c.Close() })
 			return c, c.Handshake()
 		}
-		// send returns larry's answer, or the error with which the stream ended.
+		// send writes frame and returns larry's one-byte reply, or the read error.
 		send := func(c net.Conn, frame []byte) (answer byte, err error) {
 			if _, err := c.Write(frame); err != nil {
 				t.Fatal(err)
@@ -385,7 +379,7 @@ func TestHostilePushStreams(t *testing.T) {
 	})
 }
 
-// A node cannot join a cluster that uses another ledger. The error names both ledgers.
+// A joiner that uses a different ledger must be refused with a message that mentions both.
 func TestJoinWithOtherLedger(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -398,7 +392,7 @@ func TestJoinWithOtherLedger(t *testing.T) {
 	})
 }
 
-// A node closes connections that stay silent or send a single byte. They do not disturb its work.
+// Connections that stay silent, or stall after one byte, must be closed and must not disrupt the node.
 func TestSilentConnections(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -410,7 +404,7 @@ func TestSilentConnections(t *testing.T) {
 		for i := range 400 {
 			c, err := host.DialTimeout(nodes[0].Addr(), time.Second)
 			if err != nil {
-				continue // the node's queue of new connections is full for a moment
+				continue // the accept queue is briefly full
 			}
 			if i%2 == 0 {
 				_, _ = c.Write([]byte{0x16})
@@ -438,7 +432,7 @@ func TestSilentConnections(t *testing.T) {
 	})
 }
 
-// A subscriber that does not read blocks neither the node nor other subscribers. It can read the events later.
+// A subscriber that doesn't read must not block the node or other subscribers, and must still get its events later.
 func TestSubscriberThatNeverReads(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")

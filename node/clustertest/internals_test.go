@@ -17,12 +17,11 @@ import (
 	"parking/node/member"
 )
 
-// Many test nodes have the same cookie, and deriving keys is slow, so the tests cache the keys.
+// Key derivation is slow and many test nodes share a cookie, so cache the results.
 func init() { private.DeriveKeys = deriveKeys }
 
-var derived sync.Map // maps a cookie to its *cookie.Keys
+var derived sync.Map // *cookie.Keys by cookie
 
-// deriveKeys does the same as cookie.Derive, and caches the keys.
 func deriveKeys(text string) (*cookie.Keys, error) {
 	if keys, ok := derived.Load(text); ok {
 		return keys.(*cookie.Keys), nil
@@ -34,19 +33,17 @@ func deriveKeys(text string) (*cookie.Keys, error) {
 	return keys, err
 }
 
-// RunsHere returns the gates whose processes run on this node. Claims and views may say something
-// else.
+// RunsHere returns the gates that are actually running on n, whatever the claims say.
 func (n *testNode) RunsHere() []lot.GateID { return n.Controller.Running() }
 
-// AssumeDead makes this node list a live member as failed, as if the member had refused a
-// connection.
+// AssumeDead makes n mark a member as failed, as if it had refused a connection.
 func (n *testNode) AssumeDead(name string) {
 	if m, ok := n.View.Find(name); ok {
 		n.View.MarkFailed(m.Host(), "connection refused")
 	}
 }
 
-// ReportDeath tells all nodes that a live member is dead.
+// ReportDeath gossips that the named member is dead, whether or not it is.
 func (n *testNode) ReportDeath(name string) error {
 	m, _ := n.View.Find(name)
 	return n.Agent.ReportDeath(member.Death{Name: name, Incarnation: m.Incarnation})
@@ -58,7 +55,7 @@ func (n *testNode) InSerf(name string) node.Member {
 	return m
 }
 
-// WrapGossip lets w wrap the Serf agent through which the replicator gossips. Call it before Run.
+// WrapGossip replaces the replicator's gossip layer with w's wrapper around it. Call it from lab.beforeRun.
 func (n *testNode) WrapGossip(w func(replicate.Gossip) replicate.Gossip) {
 	n.Ledger = wrappedGossip{n.Ledger, w}
 }
@@ -72,14 +69,14 @@ func (l wrappedGossip) Run(ctx context.Context, agent replicate.Gossip) {
 	l.Ledger.Run(ctx, l.wrap(agent))
 }
 
-// Traces returns all changes of a plate that this replica knows. It works before the node is ready
-// and after it has ended.
+// Traces returns the entries and exits of p that n's replica knows of. It works even before n is ready or after it has
+// exited.
 func (n *testNode) Traces(p lot.Plate) (all []crdt.Trace) {
 	n.Replica.View(func(d *crdt.Document) { all, _ = d.Traces(p) })
 	return all
 }
 
-// Register returns the current value of the register with the given key, or nil.
+// Register returns the winning value of a CRDT register, or nil if it is unset.
 func (n *testNode) Register(key string) (value []byte) {
 	n.Replica.View(func(d *crdt.Document) {
 		if all := d.Siblings(key); len(all) > 0 {
@@ -89,7 +86,7 @@ func (n *testNode) Register(key string) (value []byte) {
 	return value
 }
 
-// EntryDots returns the dots of all entries in this replica's lot, by plate.
+// EntryDots returns the dots of the live entries in n's replica, by plate.
 func (n *testNode) EntryDots() map[lot.Plate][]crdt.Dot {
 	in := make(map[lot.Plate][]crdt.Dot)
 	n.Replica.View(func(d *crdt.Document) {
@@ -102,15 +99,14 @@ func (n *testNode) EntryDots() map[lot.Plate][]crdt.Dot {
 	return in
 }
 
-// DigestAndVersion returns the digest and the version vector that this replica has at the same moment.
+// DigestAndVersion reads the replica's digest and version vector atomically.
 func (n *testNode) DigestAndVersion() (crdt.Digest, crdt.Version) {
 	return n.Replica.DigestAndVersion()
 }
 
-// Version returns the version vector of this replica.
 func (n *testNode) Version() crdt.Version { return n.Replica.Version() }
 
-// WithLedgerLocked calls f while this node's ledger is locked.
+// WithLedgerLocked calls f while holding the replica's lock.
 func (n *testNode) WithLedgerLocked(f func()) {
 	n.Replica.Update(func(*crdt.Document) []crdt.Mutation {
 		f()
@@ -118,9 +114,9 @@ func (n *testNode) WithLedgerLocked(f func()) {
 	})
 }
 
-// ObserveLot calls onFull for each step before or after which the lot is full. Call ObserveLot before Run.
+// ObserveLot calls onFull whenever the lot is full just before or just after an update. Call it from lab.beforeRun.
 func (n *testNode) ObserveLot(onFull func()) {
-	was := false // needs no lock, because the ledger announces one step at a time
+	was := false // no lock needed: updates are emitted one at a time
 	n.Bus.Applied.Attach(func(a event.Applied) {
 		is := a.Spaces.Free() == 0
 		if was || is {
@@ -130,7 +126,7 @@ func (n *testNode) ObserveLot(onFull func()) {
 	})
 }
 
-// RecordFault announces the start or the end of a fault on this node, so that its history has it.
+// RecordFault writes the start or end of a fault into n's history, without injecting anything.
 func (n *testNode) RecordFault(id uint64, what string, over bool) {
 	f := news.FaultChanged{Transition: news.Injected, ID: id, What: what, Hinders: true}
 	if over {
@@ -139,7 +135,7 @@ func (n *testNode) RecordFault(id uint64, what string, over bool) {
 	event.On[news.FaultChanged](n.Bus).Emit(f)
 }
 
-// TrackUnchecked records an entry without checking the plate, as a faulty program could.
+// TrackUnchecked records an entry without validating the plate, as a buggy node might.
 func (n *testNode) TrackUnchecked(p lot.Plate) {
 	n.Replica.Update(func(d *crdt.Document) []crdt.Mutation {
 		return []crdt.Mutation{d.Enter(time.Now(), p, 1)}

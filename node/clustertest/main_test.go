@@ -11,9 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// These tests start thousands of nodes. Two settings save a third of the CPU time. The program
-// collects garbage less often, unless GOGC is set. The go:debug line at the top of this file
-// removes post-quantum key exchange from TLS handshakes.
+// These tests start thousands of nodes. Two settings save a third of the CPU time: less frequent garbage collection,
+// and the go:debug line above, which disables post-quantum key exchange in TLS.
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
@@ -21,7 +20,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// needsRealNetwork skips a test under scripts/replay, because WebAssembly has no sockets and no network interfaces.
+// needsRealNetwork skips the test under scripts/replay, because WebAssembly has no sockets or network interfaces.
 func needsRealNetwork(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS == "js" {
@@ -29,14 +28,13 @@ func needsRealNetwork(t *testing.T) {
 	}
 }
 
-// needsLongWithoutRace skips a test that is slow, and far too slow with the race detector.
+// needsLongWithoutRace skips a slow test unless the long tag is set and the race detector is off.
 func needsLongWithoutRace(t *testing.T, why string) {
 	t.Helper()
 	testkit.NeedsLong(t, why)
 	skipUnderRace(t, why)
 }
 
-// skipUnderRace skips a test that is far too slow with the race detector.
 func skipUnderRace(t *testing.T, why string) {
 	t.Helper()
 	if testkit.Race {

@@ -13,7 +13,7 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// newcomer returns an unnamed node on port's computer. Ports share a computer if they have the same slotAt.
+// newcomer returns a node that has yet to choose its name, on the computer that owns port (see slotAt).
 func (l *lab) newcomer(port int) join.Newcomer {
 	l.mu.Lock()
 	defer l.mu.Unlock()

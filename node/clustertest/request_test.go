@@ -38,8 +38,8 @@ func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
 }
 
-// trimmedDots returns the changes that may be x's if it is an accepted exit that its node's log no longer shows: those
-// that the node made during the request, or also received if x went through a gate.
+// trimmedDots returns candidates for the dot of an accepted exit that has already been trimmed from its node's log.
+// They are the changes that the node made during the request, plus those it received if x went through a gate.
 func (x *request) trimmedDots() (dots []crdt.Dot) {
 	if !x.accepted() || !x.out || len(x.dots) > 0 {
 		return nil
@@ -98,7 +98,7 @@ func (x *request) String() string {
 	return s
 }
 
-// liveDots returns the entries that are still in the lot.
+// liveDots returns the dots of the entries that no exit has removed.
 func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	for _, t := range all {
 		if t.Live {
@@ -108,7 +108,7 @@ func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	return dots
 }
 
-// couldRemove reports whether x could have removed the entry d, which was requested at asked.
+// couldRemove reports whether x could have removed the entry d, whose own request began at time asked.
 func (x *request) couldRemove(d crdt.Dot, asked time.Time) bool {
 	switch {
 	case !x.out || x.refused():

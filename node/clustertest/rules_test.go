@@ -22,7 +22,7 @@ import (
 // A fact is something that has happened in a run and weakens the manual's guarantees from then on.
 type fact string
 
-// Two documented limitations never arise here. The --join target is up at the end of each phase, so every node can be
+// Two documented limitations need no fact. The --join target is up at the end of each phase, so every node can be
 // found. And a node's processes never overlap, so none loses its name (see lostname_test.go).
 const (
 	logsGone    fact = "a majority of the logs may be gone"

@@ -38,7 +38,7 @@ const (
 // manual's guarantees. Each phase of faults ends with a heal, after which the cluster must recover. Start with sim.run.
 //
 //   - world_test.go draws the configuration, and computers_test.go launches nodes in it.
-//   - *steps_test.go inject the faults, and users_test.go generates the workload.
+//   - *steps_test.go inject the faults, and workload_test.go generates the requests.
 //   - *model_test.go track which outcomes are allowed.
 //   - *rules_test.go and faultprobe_test.go check the cluster.
 //
@@ -89,13 +89,13 @@ type sim struct {
 	applied       applyChecker
 	faults        faultModel
 	probes        probes
-	lostLogs      int          // exits since the group was last healthy; matters for Raft without disks
+	lostLogs      int          // node exits since the Raft group was last healthy; see mayStop
 	lastFull      atomic.Int64 // when a replica was last full, in Unix nanoseconds
-	facts         sync.Map     // set of fact
+	facts         sync.Map     // set of facts; see note
 	exited        []*testNode
-	reserved      sync.Map // set of names that one slot's computer chose, although they aren't that slot's
-	met           sync.Map // set of [2]lot.Host: the first has seen the second alive
-	reported      sync.Map // [2]lot.Host → the latest crdt.Version that the first heard from the second
+	reserved      sync.Map // set of names that chooseName gave to a slot other than their own
+	met           sync.Map // set of {observer, member}: observer has seen member alive
+	reported      sync.Map // latest crdt.Version reported, by {receiver, sender}
 	log           logLines
 	isTearingDown atomic.Bool // all nodes are leaving at once, so failure reports don't count
 }

@@ -191,8 +191,8 @@ func countPairs(last uint64) map[[2]string]int {
 	return counts
 }
 
-// Worlds are deterministic, and the first 1,500 seeds cover every pair of choices found in the first 20,000. Use -v to
-// see the counts.
+// A seed must always draw the same world, and the first 1,500 seeds must cover every pair of choices found in the first
+// 20,000. Use -v to see the counts.
 func TestWorldsCoverAllPairs(t *testing.T) {
 	needsLongWithoutRace(t, "draws many worlds")
 	if !reflect.DeepEqual(drawWorld(1), drawWorld(1)) {
