@@ -14,9 +14,10 @@ import (
 	"parking/node/member"
 )
 
-// These are the shortest stories in which features meet. TestSimulation draws such stories, but not in each run.
+// These tests are minimal cases of features interacting. TestSimulation generates such cases too, but not on every run.
 
-// Under raft, the whole minority of a kept partition restarts without its logs.
+// Under Raft, if a kept partition's entire minority restarts without its logs, it must refuse writes rather than
+// bootstrap a second lot.
 func TestKeptMinorityOpensNoLot(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.cluster("ann", "ben", "cay", "dan", "eve")[0]
@@ -35,7 +36,7 @@ func TestKeptMinorityOpensNoLot(t *testing.T) {
 	})
 }
 
-// Two nodes restart empty on one side of a cut. They are not ready until they have the lot, or nobody can have it.
+// Nodes that restart empty behind a cut must not report ready until they have the lot, or no node that could have it is left.
 func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 	for ending, end := range map[string]func(*lab){
 		"heal":  func(l *lab) { l.healLinks(l.get("ann"), node.Selection{All: true}) },
@@ -63,7 +64,7 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 			if l.get("ben").has("ONE") != (ending == "heal") {
 				t.Errorf("ben is ready with %d vehicles", l.get("ben").Spaces().Taken)
 			}
-			if ending == "kill" { // the side has a lot of its own now, which counts once it has a vehicle
+			if ending == "kill" { // ben and cay have a new lot, which ann must wait for once it holds a vehicle
 				mustEnter(t, l.get("ben"), "TWO")
 				ann = l.start("ann")
 				if time.Sleep(3 * time.Second); isReady(ann) {
@@ -74,7 +75,7 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 	}
 }
 
-// A link on which members can work is good enough to join.
+// A node must be able to join over any link that is fast enough for existing members.
 func TestJoinUnderKeptDelay(t *testing.T) {
 	for profile, delay := range map[member.Profile]time.Duration{node.Laptop: maxDelay, node.LAN: 950 * time.Millisecond} {
 		t.Run(string(profile), labTest(func(t *testing.T, l *lab) {
@@ -92,8 +93,8 @@ func TestJoinUnderKeptDelay(t *testing.T) {
 	}
 }
 
-// The first node of a class knows no other. After each restart it soon learns its kept fault, and waits for the lot. Its
-// default settings never replace those that a user has typed.
+// The first node of a classroom has no address to join. Whenever it restarts behind a kept partition, it must still
+// learn of the fault promptly and wait for the lot. Its defaults must not overwrite a user's settings.
 func TestFirstNodeRestartsBehindCut(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		ann, ben := l.start("ann", withoutDirectory), l.start("ben", onOtherHost)
@@ -113,7 +114,7 @@ func TestFirstNodeRestartsBehindCut(t *testing.T) {
 	})
 }
 
-// A node sleeps through a heal, while all others restart in turn.
+// A node that slept through a heal must not resurrect the fault, even if all the others have since restarted in turn.
 func TestTombstoneOutlivesRestarts(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")
@@ -133,7 +134,7 @@ func TestTombstoneOutlivesRestarts(t *testing.T) {
 	})
 }
 
-// A cut hides from Serf how nodes end and return. The commands know it all the same.
+// Serf can't see leaves, crashes and restarts behind a cut, but commands must still take them into account.
 func TestEndsBehindCut(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = useLAN
@@ -156,14 +157,15 @@ func TestEndsBehindCut(t *testing.T) {
 			t.Errorf("the sides are %v: %v", sides, err)
 		}
 		l.kill("ben")
-		ben := l.start("ben") // ann's Serf still lists the former process as alive
+		ben := l.start("ben") // ann's Serf still lists the previous process as alive
 		if l.healLinks(ann, node.Selection{All: true}); len(ben.InForce()) > 0 {
 			t.Error("ben has missed the heal")
 		}
 	})
 }
 
-// A node with another cookie has the port of a dead member, and will never confirm a tombstone.
+// A node with a different cookie that takes over a dead member's port will never acknowledge a tombstone, so retries
+// must be infrequent.
 func TestStrangerAfterHeal(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		dials := &dialCounter{counts: func(addr string) bool { return addr == "10.0.0.1:7003" }}
@@ -185,7 +187,8 @@ func TestStrangerAfterHeal(t *testing.T) {
 	})
 }
 
-// The heal comes before the Serf of larry has noticed that the former harry is gone.
+// When harry moves to another computer behind a cut, a heal must put the new process in larry's view, even though
+// larry's Serf hasn't yet noticed that the old one is gone.
 func TestHealAfterMoveBehindCut(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry := l.get("larry")

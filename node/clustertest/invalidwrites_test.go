@@ -9,8 +9,8 @@ import (
 	"parking/node"
 )
 
-// A program that embeds a node may pass invalid plates. The node refuses them before it records
-// them, because the other nodes would not accept them. Later writes reach all nodes.
+// A program that embeds a node can pass it anything. Invalid writes must be refused before they are recorded, since
+// peers would reject them, and later writes must still replicate.
 func TestInvalidWritesAreRefused(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -54,9 +54,8 @@ func TestInvalidWritesAreRefused(t *testing.T) {
 	})
 }
 
-// A faulty program records an invalid plate on its node. The other nodes skip it, log that once,
-// and accept all other changes. The faulty node removes the plate too, so that all replicas are
-// equal.
+// If a buggy program does record an invalid plate, the other nodes must log and skip it, without fetching it repeatedly
+// or holding up later changes. The node that recorded it must drop it too, so that the replicas converge.
 func TestInvalidEntryBlocksNothing(t *testing.T) {
 	for way, setup := range map[string]func(*node.Config){
 		"gossip": func(c *node.Config) { c.Push = node.Gossip },

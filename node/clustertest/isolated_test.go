@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// cutFrom makes a node start without a connection to the given hosts.
+// cutFrom makes a node start out cut off from hosts.
 func (l *lab) cutFrom(hosts ...*simnet.Host) func(*node.Config) {
 	return func(c *node.Config) {
 		for _, h := range hosts {
@@ -19,8 +19,8 @@ func (l *lab) cutFrom(hosts ...*simnet.Host) func(*node.Config) {
 	}
 }
 
-// A network may let gary and harry connect to larry, but not to each other. Then all three become members. Gary and
-// harry each warn their user once, whichever of them came first. Larry has nothing to report.
+// If gary and harry can each reach larry but not one another, all three become members. The two must each warn once,
+// whichever joined first, and larry must not warn.
 func TestIsolatedMembersWarn(t *testing.T) {
 	for _, atOnce := range []bool{false, true} {
 		for _, profile := range []node.Profile{node.Laptop, node.LAN} {
@@ -57,8 +57,8 @@ func TestIsolatedMembersWarn(t *testing.T) {
 	}
 }
 
-// A user isolates harry, and then heals only the link between harry and gary. So harry is a member again, but larry
-// does not reach it. Nobody warns of that, because the user knows of the fault.
+// Healing only the link between gary and the isolated harry makes harry a member that larry can't reach. No node should
+// warn about that, because the user injected the fault.
 func TestInjectedCutCausesNoWarning(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

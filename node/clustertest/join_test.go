@@ -15,8 +15,7 @@ func joining(addrs ...string) func(*node.Config) {
 	return func(c *node.Config) { c.Directory, c.Join = nil, addrs }
 }
 
-// A node called larry runs, but the directory does not list it. A second larry starts and finds
-// gary in the directory. gary refuses it, because gary knows the first larry.
+// A member must refuse a joiner whose name is taken, even if the node using that name isn't in the directory.
 func TestNameTakenByUnlistedNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
@@ -33,12 +32,11 @@ func TestNameTakenByUnlistedNode(t *testing.T) {
 	})
 }
 
-// Two clusters each have a node called larry. They do not merge when another node finds both
-// clusters.
+// Two clusters that each contain a larry must not merge when a third node finds both.
 func TestClustersWithCommonName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
-		second := l.start("larry") // in the directory
+		second := l.start("larry") // gary finds this one in the directory
 		gary := l.start("gary", func(c *node.Config) { c.Join = []string{larry.Addr()} })
 		if events := gary.received(node.Notice); len(events) != 1 || !strings.Contains(events[0].Reason, "is called larry, as is the one at") {
 			t.Errorf("gary announced the second larry: %+v", events)
@@ -60,8 +58,8 @@ func TestClustersWithCommonName(t *testing.T) {
 	})
 }
 
-// Two nodes of one name join through different members at the same moment. One of them becomes a
-// member, and the other one ends.
+// If two nodes with the same name join through different members simultaneously, exactly one must stay and the other
+// must exit.
 func TestTwoNodesJoinWithOneName(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary", "harry")
@@ -88,8 +86,8 @@ func TestTwoNodesJoinWithOneName(t *testing.T) {
 	})
 }
 
-// The node zed joins carl, which is still searching for a cluster. Both then join larry's cluster,
-// and neither starts a cluster of its own.
+// A node that joins one that is still searching for a cluster must end up in the same cluster. Neither may bootstrap
+// its own, which could move gates or overwrite settings.
 func TestJoinStartingNode(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory, func(c *node.Config) { c.Spaces.Value = 77 })
@@ -98,7 +96,7 @@ func TestJoinStartingNode(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		epochs := l.gateEpochs()
-		silent, err := l.net.Host("10.0.0.9", 9000) // accepts, and never answers
+		silent, err := l.net.Host("10.0.0.9", 9000) // accepts connections but never responds
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -123,8 +121,8 @@ func TestJoinStartingNode(t *testing.T) {
 	})
 }
 
-// A newcomer has the addresses of two nodes. The second one refuses it, or does not answer although
-// MustJoin is set. The newcomer ends, and the cluster of the first node never lists it.
+// If a joiner's second seed refuses it, or is unreachable when MustJoin is set, the joiner must exit without ever
+// appearing in the first seed's cluster.
 func TestRefusedBySecondSeed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary")
@@ -144,8 +142,8 @@ func TestRefusedBySecondSeed(t *testing.T) {
 	})
 }
 
-// wantUndisturbed fails the test if a gate has moved since gateEpochs returned the given text, or
-// if the node witness has announced a change of the members.
+// wantUndisturbed fails the test if a gate has moved since epochs was taken from gateEpochs, or if witness has
+// announced a change of members or gate owners.
 func (l *lab) wantUndisturbed(epochs string, witness *testNode) {
 	l.t.Helper()
 	time.Sleep(3 * time.Second)

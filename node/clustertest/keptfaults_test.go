@@ -18,7 +18,7 @@ func (l *lab) partitionKept(at *testNode, side ...string) {
 	}
 }
 
-// A sortedDirectory waits until it has two neighbours, and lists them by name, as the runtime directory does.
+// A sortedDirectory waits for two neighbours to appear, and sorts them by name as the runtime directory does.
 type sortedDirectory struct{ directory }
 
 func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
@@ -30,8 +30,8 @@ func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
 	return all, err
 }
 
-// Nodes of both sides die with their changes on disk, and start at the same moment. Each finds the other before it finds
-// the only node that knows the partition. Still no change crosses it.
+// No change may cross a kept partition when nodes on both sides restart from disk simultaneously, even though they find
+// each other before they find cay, the only node that remembers the partition.
 func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -54,7 +54,7 @@ func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 	})
 }
 
-// A node on another computer knows only an address behind the cut. It starts at once, and on its own side.
+// A restarted node whose only seed is across a kept partition must still start promptly, and on its own side.
 func TestKeptPartitionAndJoinAcrossIt(t *testing.T) {
 	for how, finding := range map[string]func(addr string) func(*node.Config){
 		"join": func(addr string) func(*node.Config) {
@@ -90,8 +90,8 @@ func TestKeptPartitionAndJoinAcrossIt(t *testing.T) {
 	}
 }
 
-// A node has missed its isolation, and cannot learn of it yet. The other end stops its packets, calls, pushes and
-// exchanges of member lists.
+// If a node hasn't heard that it is isolated, the other end must enforce the cut by blocking its packets, RPCs, pushes
+// and member list exchanges.
 func TestOtherEndEnforcesMissedCut(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), labTest(func(t *testing.T, l *lab) {
@@ -126,7 +126,8 @@ func TestOtherEndEnforcesMissedCut(t *testing.T) {
 	}
 }
 
-// Each command works across a partition, and the event about a restart names the option that would have kept the fault.
+// SetClock, Pause, Resume and Kill must work across a partition. When a restart clears the fault, the event must
+// mention --keep.
 func TestCommandsAcrossPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben")
@@ -155,7 +156,7 @@ func TestCommandsAcrossPartition(t *testing.T) {
 	})
 }
 
-// Under raft, a node restarts alone on its side. It says that it cannot reach the others, and not that they are down.
+// A Raft node that restarts alone in the minority must report that the others are unreachable, not that they are down.
 func TestRaftRestartInMinority(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)

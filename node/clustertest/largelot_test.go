@@ -10,7 +10,7 @@ import (
 	"parking/lot"
 )
 
-// largeLot returns so many vehicles that a snapshot has more than 4 MB, which is the limit for one message.
+// largeLot returns enough vehicles for a snapshot to exceed the 4 MB message limit.
 func largeLot() []lot.Vehicle {
 	all := make([]lot.Vehicle, 85_000)
 	for i := range all {
@@ -20,7 +20,8 @@ func largeLot() []lot.Vehicle {
 	return all
 }
 
-// All nodes restart, one after the other. The log no longer has the first entries, so each node gets a snapshot.
+// A lot that is too large for one message must survive a rolling restart. The log has been compacted, so each node
+// needs a snapshot.
 func TestLargeLotSurvivesRollingRestart(t *testing.T) {
 	needsLongWithoutRace(t, "a lot with 85,000 vehicles")
 	inRaftLab(t, func(t *testing.T, l *lab) {
@@ -37,7 +38,7 @@ func TestLargeLotSurvivesRollingRestart(t *testing.T) {
 		var users sync.WaitGroup
 		for i, n := range nodes {
 			users.Go(func() {
-				for range 3500 { // together more entries than the log keeps
+				for range 3500 { // in total, more entries than the log retains
 					n.enterVehicle(t, plate(i), "")
 					if _, err := n.TrackExit(t.Context(), plate(i), 1); err != nil {
 						t.Error(err)
@@ -56,7 +57,7 @@ func TestLargeLotSurvivesRollingRestart(t *testing.T) {
 	})
 }
 
-// The leader dies while another node loads saved vehicles.
+// A Load on a follower must complete even if the leader crashes halfway through.
 func TestLoadSurvivesDeathOfLeader(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes, all := l.cluster("larry", "gary", "harry"), largeLot()[:10_000]

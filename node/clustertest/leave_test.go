@@ -8,9 +8,8 @@ import (
 	"parking/node"
 )
 
-// A node under load hands over its gates when it leaves. Each gate has no owner for only
-// milliseconds, the new owners have all admitted vehicles, and no vehicle is lost or recorded
-// twice.
+// When a node leaves under load, its gates must be without an owner for only milliseconds, and no vehicle may be
+// refused, lost or recorded twice.
 func TestGateOwnerLeaves(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -84,8 +83,8 @@ func TestGateOwnerLeaves(t *testing.T) {
 	})
 }
 
-// A node leaves and hands its gates to another node. Before the new owner starts the first of these
-// gates, it has all entries that they admitted, even if all gossip is lost.
+// A successor must have every vehicle that the leaving node admitted before it starts any of that node's gates, even if
+// all gossip is lost.
 func TestLeaveHandsOverAdmissions(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -107,14 +106,13 @@ func TestLeaveHandsOverAdmissions(t *testing.T) {
 	})
 }
 
-// A leaving node first tries to hand its gates to a node that does not answer. Its gates keep
-// running until another node accepts them.
+// If a successor is unreachable, the leaving node must keep its gates running until another node accepts them.
 func TestLeaveWithUnreachableSuccessor(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
 		l.cut([]string{"gary"}, []string{"larry", "harry"})
 		l.mu.Lock()
-		l.nodes["gary"].dead = true // the checks below leave it out
+		l.nodes["gary"].dead = true // exclude gary from the checks below
 		l.mu.Unlock()
 		l.whileWatchingGates(4, 20*time.Millisecond, 0, func() {
 			begin := time.Now()
@@ -125,8 +123,7 @@ func TestLeaveWithUnreachableSuccessor(t *testing.T) {
 	})
 }
 
-// When a node leaves, the cluster keeps the writes that the node recorded just before, even if all
-// gossip is lost.
+// Writes recorded just before a node leaves must survive, even if all gossip is lost.
 func TestLeaveLosesNoWrites(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -162,8 +159,8 @@ func TestNodesLeaveOneByOne(t *testing.T) {
 	})
 }
 
-// The new owner crashes or is cut off while it takes over the gates. The leave still ends, and the
-// remaining node runs the gates.
+// If a successor crashes or is cut off during the handover, the leave must still finish and the remaining node must get
+// all the gates.
 func TestSuccessorFailsDuringLeave(t *testing.T) {
 	for _, how := range []string{"crash", "cut"} {
 		t.Run(how, func(t *testing.T) {
@@ -180,7 +177,7 @@ func TestSuccessorFailsDuringLeave(t *testing.T) {
 					}
 					l.cut([]string{"gary"}, []string{"larry", "harry"})
 					l.mu.Lock()
-					l.nodes["gary"].dead = true // the checks below leave it out
+					l.nodes["gary"].dead = true // exclude gary from the checks below
 					l.mu.Unlock()
 				})
 				l.whileWatchingGates(4, limit, 50*time.Millisecond, func() {
@@ -200,7 +197,8 @@ func TestSuccessorFailsDuringLeave(t *testing.T) {
 	}
 }
 
-// Two nodes leave at once. Neither of them hands its gates to the other one.
+// When two nodes leave together, their gates must reach the remaining node promptly rather than be stranded on the
+// other leaver.
 func TestTwoNodesLeaveAtOnce(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -219,8 +217,8 @@ func TestTwoNodesLeaveAtOnce(t *testing.T) {
 	})
 }
 
-// Two nodes leave at once while the third one cannot be reached for a moment. They wait for it, so
-// that it receives the writes that only they have.
+// Two nodes that leave together while the third is briefly unreachable must wait for it, or the writes that only they
+// hold would be lost.
 func TestTwoNodesLeaveWithUnsentWrites(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

@@ -16,7 +16,8 @@ import (
 
 const unconfirmed = "no other node has confirmed its latest changes"
 
-// onLaptops runs f with larry, gary and harry on a computer each. larry runs all gates, and has recorded a vehicle.
+// onLaptops runs f with larry, gary and harry on separate computers. Initially larry runs all the gates and has
+// recorded one vehicle.
 func onLaptops(t *testing.T, change func(*node.Config), f func(t *testing.T, l *lab, larry, gary, harry *testNode)) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) {
@@ -43,7 +44,7 @@ func TestLeaveWithoutChangesHidesNothing(t *testing.T) {
 		for story, want := range map[string]verdict.Level{"heal": verdict.Kept, "outage": verdict.Kept, "cut": verdict.Inconclusive} {
 			t.Run(ledger+"/"+story, func(t *testing.T) {
 				onLaptops(t, func(c *node.Config) { c.Ledger = ledger }, func(t *testing.T, l *lab, larry, gary, harry *testNode) {
-					if story == "outage" { // harry notices nothing, as in a sleep, and so claims no gate
+					if story == "outage" { // like a sleeping laptop, harry notices nothing and claims no gates
 						harry.Controller.Hold()
 						harry.host.Freeze(true)
 						l.eventually(time.Minute, "harry's failure", func() bool { return len(larry.View.Others()) == 1 })
@@ -66,7 +67,8 @@ func TestLeaveWithoutChangesHidesNothing(t *testing.T) {
 	}
 }
 
-// Whenever a heal interrupts harry's leave, its vehicle arrives, or the verdict says that something may be missing.
+// Wherever a heal falls in harry's leave, the verdict must be inconclusive, since the vehicle recorded behind the cut
+// may have been lost.
 func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
 	for delay := 500 * time.Millisecond; delay < 4*time.Second; delay += 500 * time.Millisecond {
 		t.Run(fmt.Sprint(delay), func(t *testing.T) {
@@ -87,7 +89,7 @@ func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
 	}
 }
 
-// harry leaves behind a cut. It warns only if it has a change that no running member is known to have.
+// A node that leaves behind a cut must warn only if it has a change that no running member is known to have.
 func TestWarningBehindCut(t *testing.T) {
 	record := func(l *lab) { mustEnter(l.t, l.get("harry"), "OWN") }
 	confirm := func(l *lab) {
@@ -96,7 +98,7 @@ func TestWarningBehindCut(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		isDirect      bool
-		before, after func(*lab) // the cut
+		before, after func(*lab) // run before and after the cut
 		warnings      int
 	}{
 		"nothing recorded": {},
@@ -148,7 +150,8 @@ func TestWarningBehindCut(t *testing.T) {
 	}
 }
 
-// Whatever a program calls its partition, the verdict knows who was behind it and who has been healed since.
+// The verdict must work out who was cut off and who has been healed from the fault itself, since a program can describe
+// it however it likes.
 func TestVerdictIgnoresDescriptions(t *testing.T) {
 	for _, c := range []struct {
 		description, healed string
@@ -177,7 +180,8 @@ func TestVerdictIgnoresDescriptions(t *testing.T) {
 	}
 }
 
-// After heal harry, the rest of the partition is a fault between other nodes.
+// After "heal harry", the rest of the partition involves only other nodes, so harry's leave must not make the verdict
+// inconclusive. After "heal gary", it must.
 func TestLeaveAfterPartialHeal(t *testing.T) {
 	for healed, want := range map[string]verdict.Level{"harry": verdict.Kept, "gary": verdict.Inconclusive} {
 		t.Run(healed, func(t *testing.T) {
@@ -196,7 +200,8 @@ func TestLeaveAfterPartialHeal(t *testing.T) {
 	}
 }
 
-// harry's streams fail, but its packets arrive. So the others hear of its leave, although it can't hand its vehicle over.
+// With its streams blocked, harry's handover fails, but its packets still announce the leave. Its vehicle must arrive
+// by last-resort gossip, so that the verdict is inconclusive instead of assuming that harry recorded nothing.
 func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	network := &withoutStreams{}
 	change := func(c *node.Config) {
@@ -217,7 +222,7 @@ func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	})
 }
 
-// withoutStreams is a network that can lose everything that its node writes to a stream.
+// withoutStreams is a transport that discards its node's stream writes while isBlocked is set.
 type withoutStreams struct {
 	member.Transport
 	isBlocked atomic.Bool

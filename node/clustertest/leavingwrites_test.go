@@ -27,8 +27,7 @@ func outcomeOf(err error) lot.Code {
 	return lot.CodeOf(err)
 }
 
-// A writeKind is one way to change the lot. Each write has a number of its own, from which isDone can tell whether a node
-// has it.
+// A writeKind is one way to change the lot. Writes are numbered, and isDone reports whether write i has reached a node.
 type writeKind struct {
 	name   string
 	write  func(ctx context.Context, n *testNode, i int) error
@@ -95,7 +94,7 @@ var (
 	allWrites    = append(slices.Clone(directWrites), gateWrite)
 )
 
-// parkForExits makes room for many vehicles, and parks the ones that the first count exitWrites let out.
+// parkForExits enlarges the lot and parks count vehicles for exitWrite to remove.
 func (l *lab) parkForExits(n *testNode, count int) {
 	l.t.Helper()
 	var vehicles []lot.Vehicle
@@ -119,7 +118,8 @@ func writeUntilStopped(ctx context.Context, n *testNode, kind writeKind) (result
 	}
 }
 
-// wantResultsTrue checks that survivor has every write that was confirmed, and none that was refused.
+// wantResultsTrue fails the test unless survivor has every confirmed write and no refused one. The first write must
+// have succeeded, and the last must have been refused.
 func wantResultsTrue(t *testing.T, survivor *testNode, kind writeKind, results []error) {
 	t.Helper()
 	if results[0] != nil {
@@ -143,13 +143,13 @@ func wantResultsTrue(t *testing.T, survivor *testNode, kind writeKind, results [
 func TestSteadyWritesThroughLeaves(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger string
-		ack    int // Raft rejects any other value than 0
+		ack    int // must be 0 under Raft
 	}{
 		"crdt":          {node.Ledger, 0},
 		"crdt with ack": {node.Ledger, 1},
 		"raft":          {node.RaftLedger, 0},
 	} {
-		for _, leaver := range []string{"larry", "gary"} { // larry runs the gates and leads, whereas gary does neither
+		for _, leaver := range []string{"larry", "gary"} { // larry runs the gates and is the leader; gary is idle
 			for _, kind := range allWrites {
 				t.Run(name+"/"+leaver+"/"+kind.name, func(t *testing.T) {
 					inLab(t, func(t *testing.T, l *lab) {
@@ -175,7 +175,7 @@ func TestSteadyWritesThroughLeaves(t *testing.T) {
 	}
 }
 
-// writeWhileLeaving makes n leave, and returns the result of a write that runs just before the hand-over.
+// writeWhileLeaving makes n leave, and returns the result of a write issued just before the handover.
 func (l *lab) writeWhileLeaving(ctx context.Context, n *testNode, kind writeKind) (err error) {
 	l.t.Helper()
 	n.Bus.Leaving.Attach(func(event.Leaving) { err = kind.write(ctx, n, 0) })

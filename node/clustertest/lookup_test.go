@@ -18,7 +18,7 @@ import (
 	"parking/node/member"
 )
 
-// fakeDNS resolves one name for the nodes of a test.
+// fakeDNS is a seed source that stands in for one DNS name.
 type fakeDNS struct {
 	mu      sync.Mutex
 	addrs   []string
@@ -35,14 +35,13 @@ func (b *fakeDNS) Seeds(context.Context) ([]string, error) {
 
 func (b *fakeDNS) String() string { return "parking.test" }
 
-// set changes the answer to later lookups.
 func (b *fakeDNS) set(err error, addrs ...string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.addrs, b.err = slices.Clone(addrs), err // the caller may change its slice later
+	b.addrs, b.err = slices.Clone(addrs), err // the caller may reuse its slice
 }
 
-// lookupTimes returns the times of the lookups since its last call.
+// lookupTimes returns the times of the lookups made since it was last called.
 func (b *fakeDNS) lookupTimes() []time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -51,12 +50,11 @@ func (b *fakeDNS) lookupTimes() []time.Time {
 	return asked
 }
 
-// searchWith makes a node find others only through the name that b resolves.
+// searchWith makes a node discover peers only through b.
 func searchWith(b *fakeDNS) func(*node.Config) {
 	return func(c *node.Config) { c.Apart, c.Seeds = true, b }
 }
 
-// countNotices counts the notices that contain a text.
 func (n *testNode) countNotices(substr string) (count int) {
 	for _, e := range n.received(node.Notice) {
 		if strings.Contains(e.Reason, substr) {
@@ -68,7 +66,7 @@ func (n *testNode) countNotices(substr string) (count int) {
 
 var errNoName = errors.New("parking.test: no such name")
 
-// addrs returns n addresses on the lab's host, with the ports from, from+1 and so on.
+// addrs returns n addresses on the lab's host, with consecutive ports starting at from.
 func addrs(from, n int) (all []string) {
 	for port := from; port < from+n; port++ {
 		all = append(all, fmt.Sprintf("10.0.0.1:%d", port))
@@ -76,10 +74,10 @@ func addrs(from, n int) (all []string) {
 	return all
 }
 
-// dialCounter counts the connections that a node tries to open to some addresses.
+// dialCounter counts a node's dials to selected addresses, and tracks how many are in flight.
 type dialCounter struct {
 	member.Transport
-	counts func(addr string) bool // reports whether to count connections to addr
+	counts func(addr string) bool // selects the addresses
 
 	mu               sync.Mutex
 	current, highest int
@@ -122,8 +120,8 @@ func (d *dialCounter) check(t *testing.T, silent []string) {
 	}
 }
 
-// Nodes wait until a name resolves, find each other by it, and follow its changes. They report each
-// problem with the name once.
+// Nodes must wait for a DNS name to resolve and then find each other through it. Each kind of lookup failure must be
+// reported once, and must not disturb a running cluster.
 func TestJoinByName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		b := &fakeDNS{err: errNoName}
@@ -140,7 +138,7 @@ func TestJoinByName(t *testing.T) {
 			}
 		}
 		l.settled(5 * time.Second)
-		mary := l.start("mary", searchWith(b)) // the name does not list mary, but the others
+		mary := l.start("mary", searchWith(b)) // the name resolves to the others, but not to mary
 		l.settled(3 * time.Second)
 		b.set(errors.New("parking.test: no answer in time"))
 		time.Sleep(3 * time.Minute)
@@ -153,8 +151,7 @@ func TestJoinByName(t *testing.T) {
 	})
 }
 
-// A node that is alone looks the name up every second. A member of a cluster does so every five
-// seconds. Both vary their interval at random.
+// A lone node must resolve the name about every second, and a cluster member about every five, both with jitter.
 func TestLookupIntervals(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -187,8 +184,8 @@ func TestLookupIntervals(t *testing.T) {
 	})
 }
 
-// A name has many addresses that do not answer. The node tries three at a time, and each address
-// less and less often. It still finds the only node among them, and another node that starts later.
+// If most of a name's addresses are unresponsive, a node must dial three at a time and back off from each. It must
+// still find the one live node among them, and another that is added later.
 func TestManySilentAddresses(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("gary", func(c *node.Config) { c.Directory = nil })
@@ -216,8 +213,8 @@ func TestManySilentAddresses(t *testing.T) {
 	})
 }
 
-// A node waits for a name to resolve, however long that takes: it must not found a second cluster.
-// With MustJoin it ends, and says why.
+// A node must wait indefinitely for its DNS name to resolve, rather than risk bootstrapping a second cluster. With
+// MustJoin, it must exit and say why.
 func TestUnresolvedName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{err: errNoName}
@@ -241,8 +238,8 @@ func TestUnresolvedName(t *testing.T) {
 	})
 }
 
-// A node knows the addresses of other nodes, but reaches none of them. It accepts commands, but is
-// not ready for work, because the others may be a cluster behind a firewall.
+// A node that can't reach any of its seeds finishes starting, but must not report ready, because they may be a cluster
+// behind a firewall.
 func TestIsolatedNodeIsNotReady(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -266,7 +263,6 @@ func TestIsolatedNodeIsNotReady(t *testing.T) {
 	})
 }
 
-// areReady reports whether all these nodes are ready for work.
 func (l *lab) areReady(names ...string) bool {
 	for _, name := range names {
 		if ready, _ := l.get(name).Readiness(); !ready {
@@ -276,8 +272,8 @@ func (l *lab) areReady(names ...string) bool {
 	return true
 }
 
-// Nodes that cannot reach each other each start a cluster, and record vehicles. Once the name lists
-// all of them, the clusters merge. No vehicle is lost, and each gate runs once.
+// Nodes that bootstrapped separately must merge into one cluster once the DNS name lists them all, with no vehicle lost
+// and one owner per gate.
 func TestFoundersMerge(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		b := &fakeDNS{addrs: []string{"10.0.0.1:9999"}}
@@ -317,8 +313,8 @@ func TestFoundersMerge(t *testing.T) {
 	})
 }
 
-// A name has the addresses of a node with another cookie and of a node in another cluster. A joiner
-// reports each of them once and continues. If another node already has its name, it ends.
+// If a DNS name includes nodes with a different cookie or cluster name, a joiner must report each once and carry on. It
+// must exit if its own node name is taken.
 func TestNameOfOtherClusters(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -341,14 +337,13 @@ func TestNameOfOtherClusters(t *testing.T) {
 		}
 		for _, name := range []string{"moe", "curly"} {
 			l.mu.Lock()
-			l.nodes[name].dead = true // so that the check below ignores them
+			l.nodes[name].dead = true // exclude them from later checks
 			l.mu.Unlock()
 		}
 	})
 }
 
-// If a name has only IPv6 addresses and the node uses IPv4, or the other way round, the node
-// reports that.
+// An IPv4 node must point the user to --bind if the name resolves only to IPv6 addresses.
 func TestNameOfOtherAddressFamily(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -360,8 +355,8 @@ func TestNameOfOtherAddressFamily(t *testing.T) {
 	})
 }
 
-// One address stands for several nodes. At first it leads a node back to itself, which the node
-// reports once. The node finds the others as soon as the address leads to them.
+// An address shared by several nodes, such as a load balancer's, may lead a node back to itself. The node must report
+// that once, and keep trying until it reaches a peer.
 func TestAddressLeadsBackToNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		const common = "10.0.0.99:7946"
@@ -383,7 +378,7 @@ func TestAddressLeadsBackToNode(t *testing.T) {
 	})
 }
 
-// redirector sends connections from one address to another.
+// redirector reroutes dials of one address to another.
 type redirector struct {
 	member.Transport
 	from string

@@ -9,7 +9,8 @@ import (
 	"parking/node"
 )
 
-// Two of three voters are killed, and start again without a disk. The advice depends on which of them had one, and works.
+// When two of three voters are killed and come back without their logs, the advice must depend on which nodes had
+// --data, and following it must give a working lot.
 func TestAdviceAfterLostLogs(t *testing.T) {
 	const inMemory, restore = "only in memory", "with this lot's --data"
 	for _, c := range []struct {
@@ -63,7 +64,7 @@ func TestAdviceAfterLostLogs(t *testing.T) {
 	}
 }
 
-// A survivor that was restarted itself doesn't know whether the other voters had a disk.
+// A survivor that has itself restarted doesn't know whether the other voters had --data, so its advice must cover both cases.
 func TestAdviceOfRestartedSurvivor(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)

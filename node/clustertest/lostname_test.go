@@ -27,7 +27,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// launchLaptop starts a node on the computer with a number. All but the first have --join with the computer via.
+// launchLaptop launches a node on computer number. Unless that is computer 0, the node joins through computer via.
 func (l *lab) launchLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	return l.launchAt(firstPort+number, name, append(change, func(c *node.Config) {
 		if c.Directory, c.History, c.Gossip = nil, new(history.Memory), 0; number > 0 {
@@ -36,14 +36,15 @@ func (l *lab) launchLaptop(number int, name string, via int, change ...func(*nod
 	})...)
 }
 
-// atLaptop also waits until the node is ready.
+// atLaptop is like launchLaptop, but waits until the node is ready.
 func (l *lab) atLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	l.t.Helper()
 	return l.await(l.launchLaptop(number, name, via, change...))
 }
 
-// A second harry starts while the first is silent, alone or with moe, and both record a vehicle. The seed draws how and
-// how long. In the end, one harry is a member, the other has said why it is not, and no vehicle is lost.
+// A second harry starts while the first is unreachable, alone or with moe, and each records a vehicle. The seed picks
+// the kind and length of the outage. Afterwards the cluster must have both vehicles, and the harry that lost the name
+// must say so.
 func TestLostNameLosesNoVehicle(t *testing.T) {
 	needsLongWithoutRace(t, "has many handshakes")
 	inLabs(t, 25, func(t *testing.T, l *lab) {
@@ -86,7 +87,7 @@ func TestLostNameLosesNoVehicle(t *testing.T) {
 		pause()
 		second := l.launchLaptop(4, "harry", 0)
 		if _, isRefused := errors.AsType[*node.NameTakenError](second.Life.Await(ctx)); isRefused && size == 4 {
-			return // moe still reaches the first harry, and the partition does not apply to the second
+			return // moe can still reach the first harry, and the partition doesn't apply to the second
 		}
 		second.enterVehicle(t, "SECOND", "")
 		pause()
@@ -105,7 +106,7 @@ func TestLostNameLosesNoVehicle(t *testing.T) {
 		if larry.hasInView(second) {
 			winner, loser = second, first
 		}
-		if haveBothEnded := hasYielded(first) && hasYielded(second); !haveBothEnded { // two members can decide at once
+		if haveBothEnded := hasYielded(first) && hasYielded(second); !haveBothEnded { // members deciding concurrently can evict both
 			stay = append(stay, winner)
 		}
 		for _, n := range stay {
@@ -127,7 +128,8 @@ func TestLostNameLosesNoVehicle(t *testing.T) {
 	})
 }
 
-// No member has seen a change of the first harry. Still, the verdict does not take the second one for it.
+// The verdict must not mistake a replacement harry for the original, even if no member has seen any of the original's
+// changes.
 func TestReplacedProcessCounts(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry, first := l.get("larry"), l.get("harry")
@@ -145,8 +147,8 @@ func TestReplacedProcessCounts(t *testing.T) {
 	})
 }
 
-// harry leaves behind a cut before anybody has listed it as failed, and its vehicle ends with it. Its user and the verdict
-// must not take that for a leave like gary's.
+// If a node leaves behind a cut before it is marked as failed, its unreplicated vehicle is lost. Unlike after gary's
+// clean leave, the node must warn and the verdict must be inconclusive.
 func TestLeaveBehindCutCounts(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry, gary, harry := l.get("larry"), l.get("gary"), l.get("harry")
@@ -167,7 +169,8 @@ func TestLeaveBehindCutCounts(t *testing.T) {
 	})
 }
 
-// The former history of gary lies on gary's computer. No reboot has removed it.
+// When gary restarts with its disk, its previous history is on a computer that larry can't read. The verdict must
+// report a replaced process rather than blame a reboot.
 func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -183,7 +186,7 @@ func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	})
 }
 
-// A nonPuller ignores a number of requests to pull, as version 0.3.0 ignores all.
+// A nonPuller ignores the next toIgnore requests to pull. Version 0.3.0 ignores them all.
 type nonPuller struct {
 	wireconnect.PeerHandler
 	toIgnore *atomic.Int32
@@ -194,7 +197,8 @@ func (p nonPuller) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 	return p.PeerHandler.Hello(ctx, req)
 }
 
-// loseNameInSleep returns larry, a nonPuller, and a harry that has just woken with two vehicles, and has lost its name.
+// loseNameInSleep returns larry and a harry that has just woken up, holding two unreplicated vehicles, after a second
+// harry took its name. Every node is a nonPuller.
 func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, first *testNode) {
 	needsLongWithoutRace(t, "has many handshakes")
 	l.beforeRun = func(n *testNode) {
@@ -205,7 +209,7 @@ func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, firs
 	_, err := larry.Inject(node.WithKeep(t.Context()), "link", linksBetween([]string{"harry"}, []string{"larry"}, fault.Effect{DropPushes: true}))
 	l.must(err)
 	first.host.Freeze(true)
-	sleep := func(d time.Duration) { // a real process notices nothing while it sleeps
+	sleep := func(d time.Duration) { // a real process would detect no failures while asleep
 		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 			first.View.KeepAlive(larry.Self)
 		}
@@ -221,7 +225,8 @@ func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, firs
 	return larry, first
 }
 
-// A process that has lost its name ends only when a member has its vehicles. Until then it counts them, and takes no more.
+// A process that has lost its name must not exit until a member has its vehicles. Meanwhile it must report how many are
+// missing and refuse new ones.
 func TestLoserStaysWithItsVehicles(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32
@@ -240,7 +245,8 @@ func TestLoserStaysWithItsVehicles(t *testing.T) {
 	})
 }
 
-// One failed attempt is no reason to send the user for a save that the exit then interrupts.
+// One failed handover must not trigger a warning. The user would start a "save", only for the node to exit in the
+// middle of it.
 func TestLoserRetriesBeforeItWarns(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32
@@ -255,7 +261,7 @@ func TestLoserRetriesBeforeItWarns(t *testing.T) {
 
 func hasYielded(n *testNode) bool { return n.Life.State().Phase() >= lifecycle.Leaving }
 
-// hostAt stands for the computer with a number in Cut and Heal, which need only its address.
+// hostAt returns a stand-in for computer number, for use with Cut and Heal, which need only its address.
 func hostAt(t *testing.T, number int) *simnet.Host {
 	_, host := simcluster.Config(t, simnet.New(0, 0), "", firstPort+number)
 	return host

@@ -12,7 +12,7 @@ import (
 	"parking/node/member"
 )
 
-// inRaftLab runs f with an empty cluster whose nodes keep the ledger "raft".
+// inRaftLab is like inLab, but the nodes use the Raft ledger.
 func inRaftLab(t *testing.T, f func(*testing.T, *lab)) {
 	t.Helper()
 	inLab(t, func(t *testing.T, l *lab) {
@@ -21,8 +21,8 @@ func inRaftLab(t *testing.T, f func(*testing.T, *lab)) {
 	})
 }
 
-// enterVehicle lets a vehicle in at a node, and checks the refusal. An empty refusal means that the vehicle must get
-// in.
+// enterVehicle records an entry at n, and fails the test unless it is refused with an error containing refusal, or
+// succeeds if refusal is empty. Either must happen within two seconds.
 func (n *testNode) enterVehicle(t *testing.T, p lot.Plate, refusal string) {
 	t.Helper()
 	begin := time.Now()
@@ -35,7 +35,7 @@ func (n *testNode) enterVehicle(t *testing.T, p lot.Plate, refusal string) {
 	}
 }
 
-// A single node has no majority. It says how to get one, and accepts entries as soon as a second node runs.
+// A single node has no quorum. It must tell the user how to get one, and accept entries as soon as a second node is up.
 func TestLotOpensWithSecondNode(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -54,7 +54,7 @@ func TestLotOpensWithSecondNode(t *testing.T) {
 	})
 }
 
-// A node that is cut off from the majority refuses, and its gates move to the others.
+// A node cut off from the majority must refuse writes, and its gates must move to the majority.
 func TestMinorityRefuses(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -71,8 +71,8 @@ func TestMinorityRefuses(t *testing.T) {
 	})
 }
 
-// If two of three voters die at once, no later answer can be certain. The survivor says so. It does not found another
-// lot, even if the dead nodes start again. The other nodes open a new lot after the survivor has left.
+// When two of three voters die together, the survivor must refuse writes and explain why. It must not bootstrap a new
+// lot, even if they restart. They may bootstrap one only after it has left.
 func TestSurvivorOfTwoDeaths(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		larry := l.cluster("larry", "gary", "harry")[0]
@@ -98,14 +98,13 @@ func TestSurvivorOfTwoDeaths(t *testing.T) {
 	})
 }
 
-// A node with a replicated log does not refuse an entry when it sees the other node again after a partition, although
-// the two have no leader yet.
+// Once a Raft node sees its peer again after a partition, it must accept writes, even though no leader has been elected yet.
 func TestEntryRightAfterHeal(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
 		larry, gary := nodes[0], nodes[1]
 		sees := func(n *testNode, other int) bool { return n.Members()[other].Status == member.Alive }
-		// Now a new connection takes longer than the ping that shows that the other node is alive.
+		// With this delay, opening a connection takes longer than the ping that shows the peer is alive.
 		l.inject(larry, "slow", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"}, fault.Link{From: "gary", To: "larry"})
 		l.cut([]string{"larry"}, []string{"gary"})
 		l.eventually(15*time.Second, "both to be alone", func() bool { return !sees(larry, 0) && !sees(gary, 1) })
@@ -117,13 +116,13 @@ func TestEntryRightAfterHeal(t *testing.T) {
 	})
 }
 
-// If the network is cut while the nodes start, each side opens a lot. After the heal, the nodes with the younger lot
-// say so, and join the older one when they start again.
+// If the network is partitioned at startup, each side bootstraps a lot. After the heal, the younger lot's nodes must
+// report the conflict, and join the older lot when restarted.
 func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
 		apart := l.cutFrom(l.start("larry").host, l.start("gary").host)
-		moe := l.start("moe", apart, joining(l.get("larry").Addr())) // on other computers, or they would wait for their neighbours
+		moe := l.start("moe", apart, joining(l.get("larry").Addr())) // bypass the directory, or they would wait for its nodes
 		l.start("curly", apart, joining(l.get("larry").Addr(), moe.Addr()))
 		l.eventually(20*time.Second, "two lots", func() bool {
 			return l.get("gary").Status().Group.Leader != "" && l.get("curly").Status().Group.Leader != "" && l.get("curly").Gates() > 0
@@ -143,8 +142,8 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 	})
 }
 
-// The leader sends an entry, but hears nothing from the others any more. They elect another leader and carry the entry
-// out, but its author does not know this. That breaks no promise.
+// A leader that can send but hears no replies can't know that the others went on to commit its write. That breaks no
+// promise, so the verdict must be inconclusive.
 func TestVerdictOnUnconfirmedEntry(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

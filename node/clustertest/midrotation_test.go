@@ -14,12 +14,12 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Nodes start in the middle of a cookie rotation. They wait until the rotation has succeeded or has
-// been rolled back. One of them finds the cluster by a name, the other one by --join.
+// A node that starts during a cookie rotation must wait for it to complete or roll back, whether it finds the cluster
+// by DNS or by --join.
 func TestStartDuringRotation(t *testing.T) {
 	for _, tt := range []struct {
 		what string
-		with string // the cookie of the starting nodes
+		with string // the starting nodes' cookie; empty for the old one
 		use  bool   // whether the rotation succeeds
 	}{
 		{"with the new cookie", "next", true},
@@ -74,7 +74,7 @@ func TestStartDuringRotation(t *testing.T) {
 					default:
 					}
 				}
-				if !tt.use { // otherwise the members have adopted the new cookie from the starting nodes
+				if !tt.use { // otherwise the starting nodes make the members adopt the new cookie
 					order(func(r *wire.CookieRequest) { r.Step = &wire.CookieRequest_Forget{Forget: next.Fingerprint()} })
 				}
 				for _, n := range starters {
@@ -90,8 +90,7 @@ func TestStartDuringRotation(t *testing.T) {
 	}
 }
 
-// A rotation does not end. A node that starts meanwhile gives up after a while, and its error says
-// what to do.
+// If a rotation never finishes, a starting node must eventually give up and tell the user what to do.
 func TestRotationNeverEnds(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -120,8 +119,8 @@ func TestRotationNeverEnds(t *testing.T) {
 	})
 }
 
-// A node that joins in the middle of a rotation either ends with an error that says to start it
-// again, or becomes a member with the new cookie.
+// A node that joins during a rotation must either become a member with the new cookie, or exit with an error that
+// mentions the rotation.
 func TestJoinDuringRotation(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		var late *testNode

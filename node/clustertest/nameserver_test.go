@@ -19,7 +19,7 @@ import (
 	"parking/node/member"
 )
 
-// hostNode is a node that uses the real network of this host.
+// hostNode is a node on the real network.
 type hostNode struct {
 	*node.Node
 	port int
@@ -29,8 +29,7 @@ type hostNode struct {
 	notices []string
 }
 
-// onHost starts a node at an address; port 0 stands for a free port. The node leaves when the test
-// ends.
+// onHost starts a node at ip and port, or on a free port if port is 0. The node leaves when the test ends.
 func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config)) *hostNode {
 	t.Helper()
 	testkit.NeedsAddresses(t, ip)
@@ -79,7 +78,7 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	return h
 }
 
-// joinByDNS makes a node look up the other nodes by a DNS name, at the given name server.
+// joinByDNS makes a node discover peers by resolving name at s.
 func joinByDNS(t *testing.T, s *dnstest.Server, name string) func(*node.Config) {
 	t.Helper()
 	seeds, err := dns.New(name, s.Addr)
@@ -89,7 +88,6 @@ func joinByDNS(t *testing.T, s *dnstest.Server, name string) func(*node.Config) 
 	return func(c *node.Config) { c.Seeds = seeds }
 }
 
-// countNotices counts the notices that contain a text.
 func (h *hostNode) countNotices(substr string) (n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -101,7 +99,6 @@ func (h *hostNode) countNotices(substr string) (n int) {
 	return n
 }
 
-// aliveNames returns the names of the members that this node lists as alive.
 func (h *hostNode) aliveNames() (names []string) {
 	if !h.isReady() {
 		return nil
@@ -123,16 +120,15 @@ func (h *hostNode) isReady() bool {
 	}
 }
 
-// membersAre returns a function that reports whether all given nodes list exactly these names as
-// alive.
+// membersAre returns a condition that holds when every node lists exactly these names as alive, written as in "[gary larry]".
 func membersAre(names string, nodes ...*hostNode) func() bool {
 	return func() bool {
 		return !slices.ContainsFunc(nodes, func(h *hostNode) bool { return fmt.Sprint(h.aliveNames()) != names })
 	}
 }
 
-// Nodes find each other by the A records of a name server. The server changes the records, and
-// sometimes answers late or not at all. A node on another port uses SRV records.
+// Discovery through a real name server must follow changing A and SRV records, survive timeouts and server failures,
+// and fall back to TCP if a response is truncated.
 func TestJoinByNameServer(t *testing.T) {
 	testkit.NeedsLong(t, "waits for name servers in real time")
 	needsRealNetwork(t)
@@ -154,7 +150,7 @@ func TestJoinByNameServer(t *testing.T) {
 	harry := onHost(t, "harry", "127.0.0.4", 0, joinByDNS(t, s, "_gossip._tcp.lot.test"))
 	testkit.Await(t, "harry finds them by SRV", membersAre("[gary harry larry]", larry, gary, harry))
 
-	mary := onHost(t, "mary", "127.0.0.5", port) // does not search
+	mary := onHost(t, "mary", "127.0.0.5", port) // mary doesn't look for peers
 	testkit.Await(t, "mary is alone", membersAre("[mary]", mary))
 	s.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.5")
 	testkit.Await(t, "they follow the name to mary", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
@@ -165,7 +161,7 @@ func TestJoinByNameServer(t *testing.T) {
 		t.Error("a name server that fails has cost a member")
 	}
 	many := []string{"lot.test. A 127.0.0.6"}
-	for i := range 60 { // too many addresses for one DNS packet; no node listens there
+	for i := range 60 { // too many for one DNS packet; nothing listens on these
 		many = append(many, fmt.Sprintf("lot.test. A 127.0.1.%d", i+1))
 	}
 	s.Set(many...)
@@ -182,7 +178,7 @@ func TestJoinByNameServer(t *testing.T) {
 	}
 }
 
-// Nodes join over IPv6: by an address, and by AAAA and SRV records.
+// Joining must work over IPv6, by literal address and by AAAA and SRV records.
 func TestIPv6(t *testing.T) {
 	needsRealNetwork(t)
 	t.Parallel()

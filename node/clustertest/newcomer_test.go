@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// nameAt returns the name that a student's node chooses on the computer with a number.
+// nameAt returns the name that a new node would choose on computer number.
 func (l *lab) nameAt(number int, change ...func(*join.Newcomer)) string {
 	l.t.Helper()
 	n := l.newcomer(firstPort + number)
@@ -41,7 +41,7 @@ func withLots(names ...string) func(*join.Newcomer) {
 	return func(n *join.Newcomer) { n.Stored = names }
 }
 
-// inClass runs f with larry, gary and harry on the computers 0, 1 and 2.
+// inClass runs f in a classroom: larry, gary and harry on computers 0, 1 and 2, with the LAN profile.
 func inClass(t *testing.T, f func(*testing.T, *lab)) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Profile = node.LAN }
@@ -64,13 +64,14 @@ func TestNewcomersAtOnceDiffer(t *testing.T) {
 		if got := fmt.Sprint(slices.Sorted(slices.Values(names))); got != "[barry curly jerry moe shemp]" {
 			t.Errorf("the students choose %v", names)
 		}
-		l.wantName(3, names[0]) // after a start that has failed
+		l.wantName(3, names[0]) // a retry after a failed start gets the same name
 		time.Sleep(time.Minute)
 		l.wantName(9, "moe")
 	})
 }
 
-// The new larry knows nobody at first, and never learns of the sleeping harry.
+// After a restart, larry knows no members at first and never hears from the sleeping harry. Newcomers must not be given
+// the names gary or harry even so.
 func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	inClass(t, func(_ *testing.T, l *lab) {
 		l.get("harry").host.Freeze(true)
@@ -79,14 +80,14 @@ func TestNewcomerAfterTeachersRestart(t *testing.T) {
 		time.Sleep(time.Minute)
 		gary := l.get("gary").host
 		gary.Freeze(true)
-		time.AfterFunc(2100*time.Millisecond, func() { gary.Freeze(false) }) // gary's call misses larry's first search
+		time.AfterFunc(2100*time.Millisecond, func() { gary.Freeze(false) }) // gary reconnects too late for larry's first search
 		l.atLaptop(0, "larry", 0)
 		l.wantName(3, "moe")
 		l.wantName(4, "curly", withLots("harry"))
 	})
 }
 
-// Serf forgets a member ten minutes after its leave.
+// A name must stay reserved for its computer after Serf forgets the member, ten minutes after it leaves, but not forever.
 func TestNameOutlivesTombstone(t *testing.T) {
 	needsLongWithoutRace(t, "lets many minutes pass")
 	inClass(t, func(t *testing.T, l *lab) {
@@ -130,7 +131,7 @@ func TestNameFollowsComputerToNewAddress(t *testing.T) {
 	})
 }
 
-// Only larry's disk knows of the others.
+// Voters' names must stay reserved while they are down, even when the only record of them is on larry's disk.
 func TestVotersKeepNames(t *testing.T) {
 	inLab(t, func(_ *testing.T, l *lab) {
 		names, disks := []string{"larry", "gary", "harry"}, make([]disk.Memory, 3)
@@ -150,7 +151,8 @@ func TestVotersKeepNames(t *testing.T) {
 	})
 }
 
-// Another node on the newcomer's computer may want its port, so it listens only if --join is silent, and only briefly.
+// Another node on the newcomer's computer may need the port, so the newcomer must listen only if --join doesn't
+// respond, and only briefly.
 func TestNewcomerHoldsPortBriefly(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		n, opened := l.newcomer(firstPort+3), time.Time{}

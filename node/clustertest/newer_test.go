@@ -28,7 +28,7 @@ import (
 
 // These tests send messages that only a newer version of parking could send.
 
-// futureFields returns encoded fields that no message of this version has.
+// futureFields returns encoded fields that are unknown to this version.
 func futureFields() []byte {
 	b := protowire.AppendTag(nil, 1000, protowire.BytesType)
 	b = protowire.AppendString(b, "of a schema to come")
@@ -36,13 +36,11 @@ func futureFields() []byte {
 	return protowire.AppendVarint(b, 1<<40)
 }
 
-// withFutureFields adds fields to a message that this version does not know.
 func withFutureFields[M proto.Message](m M) M {
 	m.ProtoReflect().SetUnknown(futureFields())
 	return m
 }
 
-// A node ignores unknown fields in requests.
 func TestUnknownFieldsInRequests(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -92,7 +90,7 @@ func TestUnknownFieldsInRequests(t *testing.T) {
 	})
 }
 
-// A node refuses an unknown order or rotation step, with a text that says why.
+// An unknown order or rotation step must be refused with a message that points to the version mismatch.
 func TestUnknownOrders(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -110,7 +108,7 @@ func TestUnknownOrders(t *testing.T) {
 	})
 }
 
-// A node answers an unknown call with the code Unimplemented, and the connection stays usable.
+// An unknown RPC must fail with Unimplemented and leave the connection usable.
 func TestUnknownCalls(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -130,8 +128,7 @@ func TestUnknownCalls(t *testing.T) {
 	})
 }
 
-// bareClient returns an HTTP client that can call the node at addr, because its certificate proves
-// that it has the cookie.
+// bareClient returns a plain HTTP/2 client for the node at addr, with a certificate derived from the cluster's cookie.
 func (l *lab) bareClient(addr string) *http.Client {
 	dial, cert := l.clientHost("newer")
 	var h2 http.Protocols
@@ -145,8 +142,8 @@ func (l *lab) bareClient(addr string) *http.Client {
 	}}
 }
 
-// clientHost adds a host that runs no node. It returns a function that opens connections from
-// there, and a certificate that nodes accept.
+// clientHost adds a host with no node on it. It returns a function that dials from there, and a certificate that nodes
+// accept.
 func (l *lab) clientHost(name string) (dial func(addr string) net.Conn, cert *cookie.Certificate) {
 	l.t.Helper()
 	host, err := l.net.Host("10.0.0.8", 9000)
@@ -165,7 +162,7 @@ func (l *lab) clientHost(name string) (dial func(addr string) net.Conn, cert *co
 	}, cert
 }
 
-// push sends messages on a stream for direct pushes, and returns how many the node acknowledged.
+// push sends messages on a direct push stream, and returns how many the node acknowledged.
 func (l *lab) push(addr string, all ...*wire.PushRequest) (answered int) {
 	l.t.Helper()
 	dial, cert := l.clientHost("newer")
@@ -188,7 +185,7 @@ func (l *lab) push(addr string, all ...*wire.PushRequest) (answered int) {
 	return answered
 }
 
-// A node ignores events of unknown kinds, and unknown fields in other events.
+// Gossip events of unknown kinds, and unknown fields in known events, must be ignored.
 func TestUnknownEvents(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes, gossip := l.clusterWithMallory()
@@ -215,8 +212,8 @@ func TestUnknownEvents(t *testing.T) {
 	})
 }
 
-// A node stores and forwards settings that it does not know, and also unknown fields of other
-// settings. So the replicas of old and new versions are equal.
+// Unknown settings, and unknown fields of known ones, must be stored and forwarded intact, or old and new versions'
+// replicas would diverge.
 func TestUnknownSettingsAreForwarded(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -245,8 +242,8 @@ func TestUnknownSettingsAreForwarded(t *testing.T) {
 	})
 }
 
-// A node skips a change of an unknown kind: it does not acknowledge the change or include it in the
-// digest, and its log says to upgrade. It accepts the other changes of the same message.
+// A node must skip a change of an unknown kind without acknowledging it, and log that it needs an upgrade. The rest of
+// the message must still be applied.
 func TestUnknownChanges(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -268,12 +265,11 @@ func TestUnknownChanges(t *testing.T) {
 	})
 }
 
-// A gate on a newer node admits a vehicle, but answers with a change that the caller does not know.
-// The caller reports that the outcome is unknown. If the answer also has the expected entry, the
-// call succeeds.
+// If a newer node's gate admits a vehicle but replies with a change that the caller can't decode, the caller must
+// report an unknown outcome, unless the reply also contains the expected entry.
 func TestGateReplyWithUnknownChange(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		extra := deltaWithFutureKind(t, crdt.NewReplica("newer", 7)) // an entry of OLD, and an unknown change
+		extra := deltaWithFutureKind(t, crdt.NewReplica("newer", 7)) // an entry for OLD, plus an unknown change
 		l.beforeRun = func(n *testNode) {
 			if n.Name() == "larry" {
 				n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return otherDelta{h, extra} })
@@ -297,7 +293,7 @@ func TestGateReplyWithUnknownChange(t *testing.T) {
 	})
 }
 
-// A gate call succeeds if the answer has the expected entry, even if it also has an invalid change.
+// A gate request must succeed if the reply contains the expected entry, even alongside an invalid change.
 func TestGateReplyWithInvalidChange(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		from, now := crdt.New(crdt.NewReplica("other", 7), crdt.DefaultLog), time.Now()
@@ -315,7 +311,7 @@ func TestGateReplyWithInvalidChange(t *testing.T) {
 	})
 }
 
-// otherDelta replaces the changes in the answers to gate calls.
+// otherDelta replaces the delta in replies to gate requests.
 type otherDelta struct {
 	wireconnect.PeerHandler
 	delta []byte
@@ -329,14 +325,13 @@ func (g otherDelta) Pass(ctx context.Context, req *connect.Request[wire.PassRequ
 	return reply, err
 }
 
-// deltaWithFutureKind returns a batch of changes: an entry of the plate OLD, and a change of an
-// unknown kind.
+// deltaWithFutureKind encodes two changes: an entry for the plate OLD, and one of an unknown kind.
 func deltaWithFutureKind(t *testing.T, by crdt.Replica) []byte {
 	t.Helper()
 	from := crdt.New(by, crdt.DefaultLog)
 	now := time.Now()
-	// The loop below gives the second entry an unknown kind. The decoder expects that such a change
-	// begins with its length. It reads gate number 4 as that length, and exactly four bytes follow.
+	// The loop below turns the second entry into an unknown kind. Such changes are length-prefixed, so the decoder
+	// reads gate number 4 as the length, and exactly four bytes do follow.
 	b := crdt.Encode([]crdt.Mutation{from.Enter(now, "OLD", 1), from.Enter(now, "NEW", 4)})
 	for i := range b {
 		c := append([]byte(nil), b...)

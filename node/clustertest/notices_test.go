@@ -10,7 +10,8 @@ import (
 	"parking/node/disk"
 )
 
-// harry runs once with an empty directory, and then with its old one. For a minute, its vote belongs to the empty one.
+// If harry runs once with an empty data directory and then returns to its old one, its vote stays with the empty log
+// for a minute. Status and errors must explain that until harry gets the vote back.
 func TestVoteOfEarlierStart(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)
@@ -45,7 +46,7 @@ func TestVoteOfEarlierStart(t *testing.T) {
 	})
 }
 
-// A node says once what will go wrong, and says nothing if all is well.
+// A node must warn once about a doubtful setup, and not at all about a sound one.
 func TestNoticesOfDoubtfulSetUps(t *testing.T) {
 	notices := map[string]func(l *lab) *testNode{
 		"": func(l *lab) *testNode { return l.start("harry") },

@@ -73,7 +73,7 @@ func isSameEntry(a, b lot.Vehicle) bool {
 	return a.Plate == b.Plate && a.Gate == b.Gate && a.Node == b.Node && a.Since.Equal(b.Since)
 }
 
-// copyReleasedData returns a simulated disk with the files of a directory in releasedData.
+// copyReleasedData copies a directory of releasedData to a new simulated disk.
 func copyReleasedData(t *testing.T, dir string) *disk.Memory {
 	t.Helper()
 	files, err := releasedData.ReadDir(dir)

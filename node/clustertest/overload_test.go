@@ -23,8 +23,8 @@ func (l *lab) degradeLinks(nodes []*testNode, effect fault.Effect) {
 	l.inject(nodes[0], "degrade all links", effect, links...)
 }
 
-// Virtual time has no CPU to saturate, so delay and jitter stand in for an overload. Pulls back off only if the cluster
-// is busy and its pushes do arrive in the end.
+// Pulls must back off only if the cluster is busy and its pushes do eventually arrive. Virtual time has no CPU to
+// saturate, so delay and jitter stand in for overload.
 func TestPullsWhenMessagesAreLate(t *testing.T) {
 	needsLongWithoutRace(t, "sends thousands of changes through ten nodes")
 	const duration = 10 * time.Second

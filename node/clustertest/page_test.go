@@ -7,12 +7,12 @@ import (
 	"parking/lot"
 )
 
-// A program that embeds a node need not know about live pages. The node then has no page, and runs no commands for the
-// pages of other nodes.
+// A program that embeds a node needn't know about live pages. By default a node must have no page, and must refuse to
+// run commands for one.
 func TestNodeWithoutPage(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry, gary := l.start("larry"), l.start("gary")
-		time.Sleep(time.Second) // until larry knows gary
+		time.Sleep(time.Second) // let larry discover gary
 		if address := larry.Page(); address != "" {
 			t.Errorf("larry's page is %s", address)
 		}

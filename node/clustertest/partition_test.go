@@ -16,9 +16,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// During a network split of several minutes, both sides admit vehicles and run every gate. After
-// the heal the nodes list each other again, the replicas are equal and have the vehicles of both
-// sides, and each gate runs on one node only.
+// Both sides of a long partition must run every gate and admit vehicles. After the heal, the cluster must converge on
+// the vehicles of both sides, with one owner per gate.
 func TestNetworkSplitAndHeal(t *testing.T) {
 	for _, c := range []struct{ a, b []string }{
 		{[]string{"larry"}, []string{"gary", "harry"}},
@@ -105,8 +104,7 @@ func TestNetworkSplitAndHeal(t *testing.T) {
 	}
 }
 
-// Random groups of nodes are cut off again and again while all nodes write. After the last heal the
-// cluster agrees and has all writes.
+// The cluster must converge and lose no writes after a series of random partitions.
 func TestRepeatedNetworkSplits(t *testing.T) {
 	inLabs(t, 6, func(t *testing.T, l *lab) {
 		all := names("node-", 5)
@@ -136,9 +134,8 @@ func TestRepeatedNetworkSplits(t *testing.T) {
 	})
 }
 
-// A node cannot reach the node in its --join, and starts a cluster alone. When it reaches the other
-// cluster later, it adopts that cluster's settings and gate owners, although it is older and its
-// name would win a tie. The other cluster receives its vehicles.
+// A node that bootstraps alone because its --join is unreachable must adopt the cluster's settings and gate owners when
+// it finally connects, even though it is older and its name would win a tie. Its vehicles must survive the merge.
 func TestLoneFounderAdoptsSettings(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		skew := []time.Duration{0, -time.Hour, time.Hour}[l.rand.IntN(3)]
@@ -154,7 +151,7 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.mu.Lock()
-		zed.dead = true // the checks ignore zed until it reaches the others
+		zed.dead = true // exclude zed from the checks until it reaches the others
 		l.mu.Unlock()
 		time.Sleep(300 * time.Millisecond)
 		larry := l.launchAt(7002, "larry")
@@ -193,8 +190,8 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 	})
 }
 
-// A node that starts alone does not gossip its initial settings. Serf would send them after a later join, and the other
-// cluster would use them until it receives the changes with which the node adopts the cluster's settings.
+// A node that starts alone must not gossip its initial settings. Serf would deliver them after a later join, and the
+// other cluster would use them until the node's adoption of that cluster's settings arrived.
 func TestInitialSettingsAreNotGossiped(t *testing.T) {
 	inLabs(t, 50, func(t *testing.T, l *lab) {
 		var settings, others atomic.Int64
@@ -202,7 +199,7 @@ func TestInitialSettingsAreNotGossiped(t *testing.T) {
 			n.WrapGossip(func(g replicate.Gossip) replicate.Gossip { return countingGossip{g, &settings, &others} })
 		}
 		zed := l.start("zed")
-		synctest.Wait() // until the replicator runs
+		synctest.Wait() // let the replicator start
 		if _, err := zed.TrackEntry(t.Context(), "ALONE", 1); err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +210,7 @@ func TestInitialSettingsAreNotGossiped(t *testing.T) {
 	})
 }
 
-// countingGossip counts the changes that a node gossips. It has one counter for settings, and one for the rest.
+// countingGossip counts the settings and the other changes that a node gossips.
 type countingGossip struct {
 	replicate.Gossip
 	settings, others *atomic.Int64
@@ -231,8 +228,7 @@ func (g countingGossip) Broadcast(event []byte) error {
 	return g.Gossip.Broadcast(event)
 }
 
-// Two nodes have each started a cluster alone. The clusters merge, whichever node reaches the other
-// one first.
+// Two nodes that bootstrapped separately must merge, whichever reaches the other first.
 func TestTwoLoneNodesMerge(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		a := l.launch("a", func(c *node.Config) { c.Directory = nil; c.Join = []string{"10.0.0.1:7002"}; c.Gates.Value = 2 })
@@ -249,7 +245,6 @@ func TestTwoLoneNodesMerge(t *testing.T) {
 	})
 }
 
-// The method Partition waits until the node is ready.
 func TestPartitionWaitsUntilReady(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("larry")

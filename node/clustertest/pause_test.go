@@ -12,8 +12,7 @@ import (
 	"parking/node/lab/fault"
 )
 
-// onOtherHost configures a node as if it ran on another host. Other nodes then cannot stop its
-// process by a signal.
+// onOtherHost makes a node appear to run on another host, so that its peers can't signal it.
 func onOtherHost(c *node.Config) { c.Directory, c.Join = nil, []string{"10.0.0.1:7001"} }
 
 func (l *lab) pause(at *testNode, name string, d time.Duration) (frozen bool) {
@@ -38,8 +37,7 @@ func (l *lab) resume(at *testNode, name string) {
 	l.t.Logf("%s is back %v after the order", name, time.Since(begin))
 }
 
-// healCommand does the same as the command heal. It returns the resumed nodes, followed by the
-// nodes whose clocks it has corrected.
+// healCommand does what the "heal" command does. It returns the nodes it resumed, followed by those whose clocks it reset.
 func (l *lab) healCommand(at *testNode, which node.Selection) (all []string) {
 	l.t.Helper()
 	resumed, clocks, err := at.Mend(l.t.Context(), which)
@@ -55,7 +53,7 @@ func (l *lab) healCommand(at *testNode, which node.Selection) (all []string) {
 	return append(resumed, clocks...)
 }
 
-// awaitFailed waits until none of the given nodes lists the named node as alive.
+// awaitFailed waits until none of the nodes in by lists name as alive.
 func (l *lab) awaitFailed(name string, by ...*testNode) {
 	l.t.Helper()
 	took := l.eventually(8*time.Second, "the others to notice that "+name+" does not answer", func() bool {
@@ -73,7 +71,7 @@ func wantRefusal(t *testing.T, err error, code lot.Code, text string) {
 	}
 }
 
-// A paused node counts as failed, other nodes take over its gates, and any node can resume it.
+// A paused node must be marked as failed and lose its gates, and another node must be able to resume it.
 func TestPauseAndResume(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -123,7 +121,7 @@ func TestPauseWithADuration(t *testing.T) {
 		l.eventually(12*time.Second, "the pause to end", func() bool { return l.allListAlive(3) })
 		l.settled(3 * time.Second)
 		l.wantActiveFaults(harry)
-		// The timer of a pause ends only that pause, not a later one.
+		// An earlier pause's timer must not end a later pause.
 		l.pause(larry, "gary", 10*time.Second)
 		l.resume(harry, "gary")
 		l.pause(larry, "gary", 0)
@@ -134,7 +132,7 @@ func TestPauseWithADuration(t *testing.T) {
 	})
 }
 
-// The command heal also ends pauses and sets clocks right, on all nodes or on the selected ones.
+// "heal" must also resume paused nodes and reset clocks, on all nodes or only the selected ones.
 func TestHealEndsPauses(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry", "moe")
@@ -159,8 +157,7 @@ func TestHealEndsPauses(t *testing.T) {
 	})
 }
 
-// When a node leaves, it resumes the nodes that it has paused. If it crashes instead, any other
-// node on the host can resume them.
+// A node that leaves must resume the nodes it paused. If it crashes instead, another node on the host must be able to.
 func TestPausesOfDepartedNode(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry", "moe")
@@ -176,7 +173,7 @@ func TestPausesOfDepartedNode(t *testing.T) {
 		l.resume(moe, "gary")
 		l.eventually(3*time.Second, "gary to notice the failures", func() bool { return gary.countAlive() == 2 })
 		harry = l.start("harry")
-		t.Logf("harry's restart settled after %v", l.settled(8*time.Second)) // gary was paused when harry died, so it waits for SWIM
+		t.Logf("harry's restart settled after %v", l.settled(8*time.Second)) // gary missed the crash, so it relies on SWIM
 		l.pause(harry, "gary", 0)
 		l.awaitFailed("gary", harry, moe)
 		l.crash("harry")
@@ -188,7 +185,7 @@ func TestPausesOfDepartedNode(t *testing.T) {
 	})
 }
 
-// A node can pause itself only if another node on its host can resume it.
+// A node may pause itself only if another node on its host could resume it.
 func TestNodePausesItself(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -204,7 +201,7 @@ func TestNodePausesItself(t *testing.T) {
 	})
 }
 
-// If a node runs on another host, a pause only cuts its links, and its process continues.
+// A node on another host can't be signalled, so pausing it must cut its links instead, while the process keeps running.
 func TestPauseOnAnotherHost(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -228,7 +225,7 @@ func TestPauseOnAnotherHost(t *testing.T) {
 		l.pause(gary, "far", 0)
 		time.Sleep(20 * time.Second)
 		l.wantActiveFaults(larry, "pause far on far gary larry")
-		l.resume(far, "far") // orders ignore faults
+		l.resume(far, "far") // the resume request bypasses the cut
 		l.settled(3 * time.Second)
 		l.pause(far, "gary", 5*time.Second)
 		l.awaitFailed("gary", larry, far)
@@ -237,7 +234,7 @@ func TestPauseOnAnotherHost(t *testing.T) {
 	})
 }
 
-// A node with --no-faults cannot be paused, although a signal would stop it.
+// A node with --no-faults must not be pausable, even though a signal could stop it. Nor may it pause or resume others.
 func TestPauseOfANodeWithoutFaults(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -253,7 +250,7 @@ func TestPauseOfANodeWithoutFaults(t *testing.T) {
 	})
 }
 
-// The pause of a node ends when its process ends. The command kill-node also works on paused nodes.
+// A pause must end when its process dies, and "kill-node" must work on a paused node.
 func TestPauseEndsWithItsProcess(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -273,8 +270,7 @@ func TestPauseEndsWithItsProcess(t *testing.T) {
 	})
 }
 
-// If a node refuses an order, nothing changes. Nodes refuse durations that are too precise for the
-// messages between them.
+// A refused fault command must have no effect. That includes durations that are more precise than the wire format allows.
 func TestRefusedOrdersChangeNothing(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -297,8 +293,7 @@ func TestRefusedOrdersChangeNothing(t *testing.T) {
 	})
 }
 
-// A user heals only one direction of a link. The heal does not wait until the nodes see each other,
-// because the other direction still keeps them apart.
+// Healing one direction of a link must not wait for the nodes to see each other, since the other direction is still cut.
 func TestHealOneDirection(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

@@ -8,9 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// A user calls a gate on another node, and the change arrives by gossip before the answer. The
-// user's node does not announce the change, because the answer reports it. It announces later
-// changes of the same plate.
+// If the change from a remote gate request arrives by gossip before the reply, the caller's node must not announce it,
+// because the reply reports it. Later changes to that plate must still be announced.
 func TestNoEventForPendingGateCall(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry, gary, _ := l.start("larry"), l.start("gary"), l.start("harry")

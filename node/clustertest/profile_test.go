@@ -7,11 +7,11 @@ import (
 	"parking/node"
 )
 
-// useLAN gives the nodes the settings for a local network.
+// useLAN selects the LAN profile, with its default gossip interval.
 func useLAN(c *node.Config) { c.Profile, c.Gossip = node.LAN, 0 }
 
-// With the settings for a local network, changes still reach all nodes within a second. The nodes
-// notice a silent node, though later than on one host, and accept it again when it answers.
+// With the LAN profile, changes must still reach every node within a second. An unreachable node must be detected,
+// though more slowly than on one host, and readmitted when it returns.
 func TestLANProfile(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = useLAN
@@ -36,7 +36,7 @@ func TestLANProfile(t *testing.T) {
 			}
 			return true
 		})
-		if took := time.Since(begin); took < 4900*time.Millisecond { // the documentation says 5 to 15 seconds
+		if took := time.Since(begin); took < 4900*time.Millisecond { // the manual says 5 to 15 seconds
 			t.Errorf("a silent node was listed as failed after only %v", took)
 		} else {
 			t.Logf("a silent node was listed as failed after %v", took)
@@ -47,7 +47,7 @@ func TestLANProfile(t *testing.T) {
 		l.settled(5 * time.Second)
 		t.Logf("it was back after %v", time.Since(begin))
 
-		// The other nodes notice a crash at once, and do not list the crashed node as alive again.
+		// A crash must still be detected quickly, and the dead node must not reappear as alive.
 		l.crash("curly")
 		begin = time.Now()
 		took := l.eventually(3*time.Second, "four members", func() bool { return l.allListAlive(4) })

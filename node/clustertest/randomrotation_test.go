@@ -10,16 +10,15 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// The cookie is rotated several times while packets are lost, links are cut and nodes crash. Each
-// rotation succeeds or changes nothing. The test accepts the new cookie on nodes that missed a
-// rotation. In the end all nodes have the same cookie, the same lot and every acknowledged write.
+// Under packet loss, cuts and crashes, each rotation must either succeed or change nothing. Like a user, the test runs
+// "cookie accept" on nodes that missed one. In the end, all nodes must share one cookie and have every acknowledged write.
 func TestRotationsOnBadNetwork(t *testing.T) {
 	inLabs(t, 2, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Spaces = node.Setting{Value: 10000} }
 		names := []string{"larry", "gary", "harry", "moe", "curly"}
 		l.cluster(names...)
-		texts := map[string]string{} // all cookies so far, by fingerprint
-		now := simcluster.Keys()     // the current cookie, according to the results of the rotations
+		texts := map[string]string{} // every new cookie, by fingerprint
+		now := simcluster.Keys()     // the cookie that should be current
 		acked := []string{}
 		for round := range 4 {
 			text := fmt.Sprintf("cookie %d", round)
@@ -62,7 +61,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 			<-happened
 			l.net.SetLoss(0)
 			time.Sleep(5 * time.Second)
-			if l.isDead(by) { // the others complete the rotation or roll it back
+			if l.isDead(by) { // give the others time to complete or roll back the rotation
 				time.Sleep(90 * time.Second)
 			}
 			for _, n := range l.living() {
@@ -91,7 +90,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 					l.start(name, func(c *node.Config) { c.Keys = now })
 				}
 			}
-			// Nodes forget the staged cookie of a crashed node after ten minutes.
+			// A cookie staged by a node that then crashed takes ten minutes to expire.
 			l.eventually(12*time.Minute, "one cookie", func() bool { return l.allAccept(now.Fingerprint()) })
 			l.settled(20 * time.Second)
 			for i, n := range l.living() {

@@ -13,9 +13,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A rolling restart kills the next node as soon as the new node is ready. With the ledger "raft", no confirmed vehicle
-// gets lost, although links are slow or cut while the nodes start. To run many clusters, type
-// go test ./node/clustertest -run '^TestReadyMeansReplaceable$' -sim.rounds=500.
+// A rolling restart kills the next node as soon as the previous one is ready. Under Raft, that must not lose a
+// confirmed vehicle, even if links are slow or cut while nodes start. For a longer run:
+//
+//	go test ./node/clustertest -run '^TestReadyMeansReplaceable$' -sim.rounds=500
 func TestReadyMeansReplaceable(t *testing.T) {
 	rounds := 8
 	if testkit.Race || !testkit.Long {
@@ -71,7 +72,7 @@ func replaceAll(t *testing.T, l *lab) {
 	}
 }
 
-// awaitReadiness waits until a node says that it is ready, as a probe does.
+// awaitReadiness polls n, like a readiness probe, until it reports ready. kills is only for the failure message.
 func (l *lab) awaitReadiness(n *testNode, kills int) {
 	l.t.Helper()
 	for begin := time.Now(); ; time.Sleep(time.Millisecond) {
@@ -85,8 +86,8 @@ func (l *lab) awaitReadiness(n *testNode, kills int) {
 	}
 }
 
-// A node that leaves over a slow link takes the time to give its vote back. Otherwise the other node would wait for
-// this vote for ever.
+// A node that leaves over a slow link must wait long enough to give up its vote, or the remaining node would wait for
+// that vote forever.
 func TestLeaveOverSlowLink(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
@@ -95,7 +96,7 @@ func TestLeaveOverSlowLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.net.SetDelay(400 * time.Millisecond)
-		time.Sleep(2 * time.Second) // the nodes measure their links all the time
+		time.Sleep(2 * time.Second) // let the nodes measure the new latency
 		leader := larry.Status().Group.Leader
 		l.leave(leader)
 		l.net.SetDelay(200 * time.Microsecond)

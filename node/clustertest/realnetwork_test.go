@@ -18,8 +18,7 @@ import (
 	"parking/node/member"
 )
 
-// Nodes on the host's own network join, admit a vehicle, survive a crash of the gate owner, and
-// leave. No goroutine is left.
+// Joining, gate requests, failover and leaving must also work over real sockets, without leaking goroutines.
 func TestNodesOnRealNetwork(t *testing.T) {
 	needsRealNetwork(t)
 	ignore := goleak.IgnoreCurrent()
@@ -74,7 +73,7 @@ func TestNodesOnRealNetwork(t *testing.T) {
 	t.Logf("the entry is everywhere after %v", eventually("equal digests", func() bool {
 		return larry.Digest() == gary.Digest() && gary.Digest() == harry.Digest()
 	}))
-	_ = larry.network.Shutdown() // closes the listener and all accepted connections
+	_ = larry.network.Shutdown() // simulate a crash: close the listener and all accepted connections
 	larry.stop()
 	t.Logf("failed over after %v", eventually("two gates each", func() bool { return runs(gary) == 2 && runs(harry) == 2 }))
 	<-larry.done
@@ -90,6 +89,6 @@ func TestNodesOnRealNetwork(t *testing.T) {
 	if err := <-harry.done; err != nil {
 		t.Error(err)
 	}
-	// The last probe of memberlist may wait several intervals for a node that has ended.
+	// Poll, because memberlist's last probe of a stopped node can take several intervals to time out.
 	eventually("no goroutine is left", func() bool { return goleak.Find(ignore) == nil })
 }

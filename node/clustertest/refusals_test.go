@@ -11,7 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// A node with a disk says whether the other voters have ended, or are only cut off.
+// When a node with a disk has no quorum, its error must distinguish voters that have exited from those that are only
+// unreachable.
 func TestRefusalNamesMissingVoters(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)
@@ -24,7 +25,7 @@ func TestRefusalNamesMissingVoters(t *testing.T) {
 			}
 		}
 		d.cut([]string{"larry"}, others)
-		want("it cannot reach gary or harry") // Serf has not noticed the partition yet
+		want("it cannot reach gary or harry") // Serf hasn't detected the partition yet
 		time.Sleep(20 * time.Second)
 		want("it cannot reach gary or harry")
 		d.heal([]string{"larry"}, others)
@@ -38,7 +39,7 @@ func TestRefusalNamesMissingVoters(t *testing.T) {
 	})
 }
 
-// While all nodes are connected, a refusal names the disks, whose syncs suddenly take four seconds.
+// If an election stalls because fsync suddenly takes four seconds, the nodes must blame the disks.
 func TestRefusalNamesSlowDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d, names := l.addDisks(node.RaftLedger, 0), []string{"larry", "gary", "harry"}
@@ -49,7 +50,7 @@ func TestRefusalNamesSlowDisk(t *testing.T) {
 		d.startAll(names...)
 		syncTime.Store(int64(4 * time.Second))
 		d.kill(d.get("larry").Status().Group.Leader)
-		time.Sleep(5 * time.Second) // the candidate has synced its vote, and the other voter has not
+		time.Sleep(5 * time.Second) // the candidate has synced its vote, but the other voter hasn't
 		for _, n := range d.living() {
 			if problem := n.Status().Group.Problem; !strings.Contains(problem, "is slow: a sync takes 4.0 s") {
 				t.Errorf("the problem of %s is %q", n.Name(), problem)

@@ -10,15 +10,15 @@ import (
 	"parking/node"
 )
 
-// Gate placement doesn't depend on timing. The first node keeps all four gates when two others join at once, and the
-// survivors get two each when it crashes.
+// Gate placement must not depend on timing. The first node must keep all four gates when two others join concurrently,
+// and the survivors must get two each when it crashes.
 func TestGatePlacementIsDeterministic(t *testing.T) {
 	inLabs(t, 12, func(t *testing.T, l *lab) {
 		for i, name := range []string{"larry", "gary", "harry"} {
 			if i == 0 {
 				l.start(name)
 			} else {
-				l.launch(name) // start all nodes at the same time
+				l.launch(name) // don't wait, so that the two joins overlap
 			}
 		}
 		for _, n := range l.living() {
@@ -36,7 +36,7 @@ func TestGatePlacementIsDeterministic(t *testing.T) {
 	})
 }
 
-// Gates on the same node share one count of free spaces, so concurrent entries can't overfill the lot.
+// Gates on the same node must share one count of free spaces, so that concurrent entries can't overfill the lot.
 func TestGatesShareOneCount(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -61,8 +61,8 @@ func TestGatesShareOneCount(t *testing.T) {
 	})
 }
 
-// An unknown gate, an absent vehicle and a duplicate entry each return the right error, even from a gate on another
-// node. An entry records its gate, and a refused duplicate leaves it unchanged.
+// An unknown gate, an absent vehicle and a duplicate entry must each return the right error, even from a gate on
+// another node. A refused duplicate must leave the original entry unchanged.
 func TestRefusalsReachTheCaller(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -101,8 +101,8 @@ func TestRefusalsReachTheCaller(t *testing.T) {
 	})
 }
 
-// A clock that is an hour off can't override causal order. Every node shows the same time for an entry, taken from the
-// clock of the node that recorded it.
+// A clock that is an hour off must not override causal order. Every node must show the same time for an entry, taken
+// from the clock of the node that recorded it.
 func TestWrongClockKeepsCausality(t *testing.T) {
 	for _, off := range []time.Duration{-time.Hour, time.Hour} {
 		t.Run(off.String(), func(t *testing.T) {
@@ -120,8 +120,7 @@ func TestWrongClockKeepsCausality(t *testing.T) {
 						t.Errorf("%s reads %v, want %v, the time of gary's clock", n.Name(), v.Since, at.Add(off))
 					}
 				}
-				// Each step has seen the previous one, so the last step wins, whatever the clocks
-				// show.
+				// Each step has seen the previous one, so the later one wins whatever the clocks say.
 				for i, step := range []func() error{
 					func() error { return larry.SetSpaces(t.Context(), 50) },
 					func() error { return gary.SetSpaces(t.Context(), 60) },
@@ -148,8 +147,8 @@ func TestWrongClockKeepsCausality(t *testing.T) {
 	}
 }
 
-// Replicas converge when gossip is reordered, with no periodic pull to repair them. A causal context that kept only each
-// node's highest sequence number would discard a late delta as already seen.
+// Replicas must converge when gossip is reordered, with no periodic pull to repair them. A causal context that kept
+// only each node's highest sequence number would discard a late delta as already seen.
 func TestDeltasOutOfOrder(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(0, 0.3, 500*time.Millisecond)

@@ -12,8 +12,7 @@ import (
 	"parking/node/member"
 )
 
-// configurePods configures nodes as if they ran in pods: they use the settings for a LAN, and find
-// each other by a DNS name.
+// configurePods makes nodes behave like Kubernetes pods, with the LAN profile and DNS discovery.
 func configurePods(l *lab) *fakeDNS {
 	b := &fakeDNS{}
 	b.set(nil, addrs(7001, 9)...)
@@ -23,7 +22,7 @@ func configurePods(l *lab) *fakeDNS {
 	return b
 }
 
-// vanish cuts a node off silently: all packets from and to it are lost. appear undoes that.
+// vanish silently drops all traffic to and from n, and excludes it from the lab's checks. appear undoes that.
 func (l *lab) vanish(n *testNode) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,23 +48,22 @@ func (l *lab) appear(n *testNode) {
 	l.vanished = slices.DeleteFunc(l.vanished, func(g *testNode) bool { return g == n })
 }
 
-// cutFromVanished cuts a new host off from the nodes that have vanished.
+// cutFromVanished cuts a new host off from the vanished nodes. The caller holds l.mu.
 func (l *lab) cutFromVanished(h *simnet.Host) {
 	for _, g := range l.vanished {
 		l.net.Cut(g.host, h)
 	}
 }
 
-// hasInView reports whether a node lists this process of another node as alive.
+// hasInView reports whether n lists other as alive at other's current address.
 func (n *testNode) hasInView(other *testNode) bool {
 	return slices.ContainsFunc(n.Members(), func(m node.Member) bool {
 		return m.Name == other.Name() && m.Addr == other.host.Addr() && m.Status == member.Alive
 	})
 }
 
-// A pod vanishes silently and restarts at another address, long before SWIM notices. The others
-// list the new process at once. It receives the state, and gets gates when a user rebalances them.
-// When SWIM notices the death of the former process, nothing changes.
+// When a pod vanishes and restarts at a new address, it must become a working member without waiting for SWIM to
+// declare the old process dead. SWIM's eventual decision must cause no more than a brief flap.
 func TestPodRestartsElsewhere(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		b := configurePods(l)
@@ -112,8 +110,8 @@ func TestPodRestartsElsewhere(t *testing.T) {
 		t.Logf("admitted by Serf after %v more", took)
 		time.Sleep(35 * time.Second)
 		l.settled(0)
-		// After memberlist has accepted the new process, it may still receive the news that the
-		// former one is dead. It then lists the node as failed for a moment.
+		// memberlist may hear of the old process's death after it has accepted the new one, and briefly mark the node
+		// as failed.
 		got := gary.received(node.NodeFailed, node.NodeJoined, node.NodeLeft)
 		if len(got) > 0 {
 			switch {
@@ -131,8 +129,8 @@ func TestPodRestartsElsewhere(t *testing.T) {
 	})
 }
 
-// A new node takes the name of a node that is silent for a while. When the silent node answers
-// again, it gets its name back. The new node ends with an error that says why. No vehicle is lost.
+// If a node comes back before SWIM declares it dead, it must regain its name from the node that took it. That node must
+// exit with an explanation, without losing its vehicles.
 func TestSilentNodeRegainsName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		configurePods(l)
@@ -169,8 +167,8 @@ func TestSilentNodeRegainsName(t *testing.T) {
 	})
 }
 
-// SWIM declares a silent node dead, and another node takes its name. When the silent node answers
-// again, it reports why it is not a member any more, and the cluster continues as before.
+// If a node comes back after SWIM has declared it dead and another has taken its name, it must report why it can't
+// rejoin, without disturbing the cluster.
 func TestNameLostToAnotherNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		configurePods(l)
@@ -183,7 +181,7 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		epochs := l.gateEpochs()
 		l.appear(c[0])
 		l.mu.Lock()
-		c[0].dead = true // so that the checks below ignore it
+		c[0].dead = true // exclude it from the checks below
 		l.mu.Unlock()
 		l.eventually(10*time.Second, "the first larry to report the cause", func() bool {
 			return c[0].countNotices("called larry already") > 0 || len(c[0].done) > 0
@@ -212,13 +210,12 @@ func TestNameLostToAnotherNode(t *testing.T) {
 	})
 }
 
-// A slow node keeps its name.
 func TestSlowNodeKeepsName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		configurePods(l)
 		l.cluster("larry", "gary", "harry")
 		l.net.SetDelay(60 * time.Millisecond)
-		for range 10 { // each newcomer stops early, and must not get the name
+		for range 10 { // impostors that give up early must not get the name either
 			x := l.launch("larry")
 			time.Sleep(time.Duration(300+l.rand.IntN(400)) * time.Millisecond)
 			x.stop()
@@ -240,12 +237,12 @@ func TestSlowNodeKeepsName(t *testing.T) {
 	})
 }
 
-// Many pods vanish silently at once and restart at other addresses before SWIM notices. All become
-// members, and stay members.
+// When many pods vanish together and restart at new addresses before SWIM notices, they must all become members and
+// stay members.
 func TestManyPodsRestartElsewhere(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		many := 12
-		if testkit.Race || !testkit.Long { // the race detector makes the code slower
+		if testkit.Race || !testkit.Long { // keep the default and -race runs fast
 			many = 4
 		}
 		b := configurePods(l)

@@ -18,13 +18,12 @@ import (
 	"parking/node/member"
 )
 
-// labTest turns f into a test function with a cluster of its own.
+// labTest adapts f for t.Run, giving it its own cluster.
 func labTest(f func(*testing.T, *lab)) func(*testing.T) {
 	return func(t *testing.T) { inLab(t, f) }
 }
 
-// hostsFile makes a node resolve host names by the given map. The node receives the addresses in
-// the order of the map's values.
+// hostsFile makes a node resolve host names from a map, preserving the order of each name's addresses.
 func hostsFile(names map[string][]string) func(*node.Config) {
 	return func(c *node.Config) {
 		c.Lookup = func(_ context.Context, host string) (addrs []netip.Addr, err error) {
@@ -39,7 +38,7 @@ func hostsFile(names map[string][]string) func(*node.Config) {
 	}
 }
 
-// silentAt adds hosts that accept connections but never answer.
+// silentAt adds hosts that accept connections but never respond.
 func (l *lab) silentAt(port int, ips ...string) (hosts []*simnet.Host) {
 	for _, ip := range ips {
 		h, err := l.net.Host(ip, port)
@@ -52,9 +51,8 @@ func (l *lab) silentAt(port int, ips ...string) (hosts []*simnet.Host) {
 	return hosts
 }
 
-// A name has several addresses, and a node answers at only one of them. The joiner finds that node
-// without waiting for the silent addresses, whatever their order. Serf does not try the silent
-// addresses either.
+// If only one of a host name's addresses responds, a joiner must find it without waiting for the others to time out,
+// wherever it is in the list. Serf must not dial the unresponsive ones again.
 func TestJoinNameWithSeveralAddresses(t *testing.T) {
 	silent := []string{"10.0.0.11", "10.0.0.12", "10.0.0.13", "10.0.0.14", "10.0.0.15"}
 	for place := range len(silent) + 1 {
@@ -86,8 +84,8 @@ func TestJoinNameWithSeveralAddresses(t *testing.T) {
 	}
 }
 
-// A name has the address of a member, and also addresses of silent hosts and of a node with another
-// cookie. A joiner finds the member.
+// A joiner must find the member among a host name's addresses, even if others are dead or have a different cookie. If
+// there is no member, the error must say why.
 func TestNameOfMemberAndStrangers(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
@@ -98,7 +96,7 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 			}
 			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
-		stranger.dead = true // so that the checks below ignore it
+		stranger.dead = true // exclude it from the checks below
 		names := hostsFile(map[string][]string{
 			"lot.test":     {"10.0.0.9", "2001:db8::1", "10.0.0.2", "10.0.0.1"},
 			"strange.test": {"10.0.0.9", "10.0.0.2"},
@@ -125,8 +123,7 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 	})
 }
 
-// All nodes join by the same name, which has the addresses of all of them. No node mistakes itself
-// for another node.
+// Nodes that all join through one host name, which includes their own addresses, must not mistake themselves for peers.
 func TestJoinOwnName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
@@ -145,8 +142,8 @@ func TestJoinOwnName(t *testing.T) {
 	})
 }
 
-// A name has two addresses: the node's own, and that of another node, which refuses the first one.
-// The first node does not start a cluster alone.
+// If a host name resolves to the node itself and to a node that refuses it, the node must exit rather than bootstrap a
+// cluster alone.
 func TestJoinOwnNameWithStranger(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		stranger := l.start("moe", withoutDirectory, func(c *node.Config) {
@@ -156,7 +153,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 			}
 			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
-		stranger.dead = true // so that the checks below ignore it
+		stranger.dead = true // exclude it from later checks
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
 		err := l.awaitRefusal(l.launchAt(7946, "gary", joining("lot.test:7946"), names))
 		if !strings.Contains(err.Error(), "the node at lot.test:7946 (10.0.0.2) has another cookie") {
@@ -165,7 +162,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 	})
 }
 
-// For each new connection to addr, loadBalancer selects the next of its nodes.
+// loadBalancer distributes dials of addr over nodes, round-robin.
 type loadBalancer struct {
 	member.Transport
 	addr  string
@@ -180,12 +177,12 @@ func (b *loadBalancer) DialAddressTimeout(a member.Address, timeout time.Duratio
 	return b.Transport.DialAddressTimeout(a, timeout)
 }
 
-// Behind a load balancer, each connection to one address reaches another node. A joiner joins the
-// same node that answered its first call.
+// Behind a load balancer, each connection may reach a different node. A joiner must join the one that answered its
+// first request.
 func TestJoinThroughLoadBalancer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
-		moe := l.start("moe", withoutDirectory) // a lot of its own
+		moe := l.start("moe", withoutDirectory) // a separate cluster
 		gary := l.start("gary", joining("10.0.0.99:7001"), func(c *node.Config) {
 			c.Network = &loadBalancer{Transport: c.Network, addr: "10.0.0.99:7001", nodes: []string{larry.Addr(), moe.Addr()}}
 		})

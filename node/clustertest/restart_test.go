@@ -9,8 +9,8 @@ import (
 	"parking/node"
 )
 
-// A node crashes and restarts at any moment, on the same port or on another one. It joins, and
-// receives the cluster's state, but none of its former gates. The others list only one live larry.
+// A crashed node must be able to rejoin under its name and recover the cluster's state, however soon it restarts and on
+// whichever port.
 func TestRestartUnderTheSameName(t *testing.T) {
 	for _, port := range []string{"same port", "new port"} {
 		for _, after := range []time.Duration{0, 100 * time.Millisecond, time.Second, 10 * time.Second} {
@@ -50,8 +50,7 @@ func TestRestartUnderTheSameName(t *testing.T) {
 	}
 }
 
-// A node restarts so fast that the others never notice its absence. They still announce a failure
-// and a join.
+// Even if a node restarts immediately on the same port, its peers must announce a failure and then a join.
 func TestEventsOfFastRestart(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -74,9 +73,8 @@ func TestEventsOfFastRestart(t *testing.T) {
 	})
 }
 
-// A node restarts on its port and searches for no other node. The members notice that it is a new
-// process, and it joins them. Its own settings and gate claims do not replace those of the cluster.
-// It gets a share of its former gates only if no other node has claimed them yet.
+// If a node restarts on its old port with nothing to join, the members must notice the new process and bring it in. Its
+// settings and gate claims must not override the cluster's, and it may get gates only if they haven't failed over yet.
 func TestRestartWithoutSearch(t *testing.T) {
 	for when, share := range map[string]int{"at once": 2, "after the failover": 0, "much later": 0} {
 		t.Run(when, func(t *testing.T) {
@@ -111,7 +109,7 @@ func TestRestartWithoutSearch(t *testing.T) {
 	}
 }
 
-// The cluster refuses a second live node with the same name, says why, and continues as before.
+// A second node with a live member's name must be refused with an explanation, and must not disturb the cluster.
 func TestSecondNodeWithSameName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -137,7 +135,6 @@ func TestSecondNodeWithSameName(t *testing.T) {
 	})
 }
 
-// Another node can use a name as soon as its owner has left.
 func TestNameReusedAfterLeave(t *testing.T) {
 	inLabs(t, 4, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -155,15 +152,15 @@ func TestNameReusedAfterLeave(t *testing.T) {
 	})
 }
 
-// A node leaves and starts again, while the network loses and reorders gossip. In the end all nodes
-// list it as alive, although Serf does not announce the return of a leaving member.
+// A node that leaves and restarts while gossip is lost and delayed must end up listed as alive everywhere, even though
+// Serf emits no event when a leaving member returns.
 func TestNameReusedOnBadNetwork(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
 		for range 5 {
 			l.leave("harry")
 			time.Sleep(time.Duration(l.rand.Int64N(int64(3 * time.Second))))
-			if l.rand.IntN(2) == 0 { // the new larry knows only that harry has left
+			if l.rand.IntN(2) == 0 { // the new larry has only ever seen harry as left
 				l.crash("larry")
 				l.launchAt(7001, "larry")
 				time.Sleep(time.Duration(l.rand.Int64N(int64(300 * time.Millisecond))))

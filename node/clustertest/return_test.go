@@ -9,8 +9,8 @@ import (
 	"parking/node"
 )
 
-// Three nodes run on three computers, and the first one has no --join. They leave and start again one after the other,
-// in a random order and with the same flags. Each node is back in the cluster within seconds, and no vehicle is lost.
+// When nodes on separate computers leave and restart one at a time with the same flags, each must be back within
+// seconds and no vehicle may be lost. That includes the first node, which has no --join.
 func TestNodesReturnAfterLeave(t *testing.T) {
 	names := []string{"larry", "gary", "harry"}
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
@@ -47,8 +47,8 @@ func TestNodesReturnAfterLeave(t *testing.T) {
 	}
 }
 
-// A voter returns without --join, so it is alone until the others call it. It refuses requests meanwhile, but not from
-// the moment in which it lists the others as alive.
+// A voter that restarts without --join refuses requests until its peers reconnect. It must serve them from the moment
+// it lists another member.
 func TestVoterAnswersAsSoonAsItListsOthers(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger, c.Directory = node.RaftLedger, nil }
@@ -76,7 +76,8 @@ func TestVoterAnswersAsSoonAsItListsOthers(t *testing.T) {
 	})
 }
 
-// larry has no --join, so after a restart it is ready with an empty lot. The user trusts that, and stops gary at once.
+// With no --join, a restarted larry reports ready with an empty lot. If the user trusts that and stops gary
+// immediately, gary must find larry and hand over the lot before it leaves.
 func TestLastNodeFindsRestartedOneBeforeItLeaves(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Directory = nil }
@@ -92,7 +93,7 @@ func TestLastNodeFindsRestartedOneBeforeItLeaves(t *testing.T) {
 	})
 }
 
-// The network is cut for so long that Serf forgets the other side. The nodes meet again all the same.
+// Nodes must reconnect after a partition that outlasts Serf's memory of them, even with no --join address to fall back on.
 func TestSidesMeetAfterHours(t *testing.T) {
 	skipUnderRace(t, "simulates more than an hour")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -101,7 +102,7 @@ func TestSidesMeetAfterHours(t *testing.T) {
 		join := func(c *node.Config) { c.Join = []string{larry.Addr()} }
 		gary, harry := l.start("gary", join), l.start("harry", join)
 		l.settled(10 * time.Second)
-		l.leave("larry") // now no --join leads to a node
+		l.leave("larry") // no --join address works from here on
 		l.cut([]string{"gary"}, []string{"harry"})
 		mustEnter(t, gary, "CAR")
 		time.Sleep(65 * time.Minute)

@@ -15,9 +15,8 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// Each of three nodes leaves in turn and starts again at another address, under load. No
-// acknowledged change is lost, each gate stops for a moment at most, and each node reports
-// correctly whether it is ready for work.
+// A rolling restart under load, with each node returning at a new address, must lose no acknowledged change and
+// interrupt each gate for at most a second. Readiness must be accurate throughout.
 func TestRollingRestart(t *testing.T) {
 	inLabs(t, 2, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { useLAN(c); c.Ack = 1 }
@@ -110,8 +109,8 @@ func TestRollingRestart(t *testing.T) {
 	})
 }
 
-// pollReadiness asks a node every millisecond whether it is ready. The returned function stops
-// that, and returns the answers in order, each repeated answer once.
+// pollReadiness polls n's readiness every millisecond until end is called. end returns the results in order, with
+// repeats collapsed.
 func (l *lab) pollReadiness(n *testNode) (end func() string) {
 	stop, done := make(chan struct{}), make(chan struct{})
 	var answers []string
@@ -139,7 +138,7 @@ func (l *lab) pollReadiness(n *testNode) (end func() string) {
 	}
 }
 
-// A node that a partition cuts off still passes its checks for liveness and readiness.
+// A partitioned node must still pass its liveness and readiness checks.
 func TestAliveWhileCutOff(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.cluster("larry", "gary", "harry")[0]
@@ -160,8 +159,7 @@ func TestAliveWhileCutOff(t *testing.T) {
 	})
 }
 
-// If the replica is stuck, the node is not alive, and the error names the replica. Even after many
-// checks, only one goroutine waits for the replica.
+// If the replica is stuck, the liveness check must fail and say so. Repeated checks must not pile up goroutines.
 func TestStuckReplicaIsNotAlive(t *testing.T) {
 	cfg, host := simcluster.Config(t, simnet.New(1, 0), "larry", 7000)
 	defer host.Shutdown()
@@ -190,7 +188,7 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 		return n.Alive(ctx)
 	}
 	isStuck := func(err error) bool { return err != nil && strings.Contains(err.Error(), "no answer from the replica") }
-	for late := time.Now().Add(30 * time.Second); !isStuck(ask()) && time.Now().Before(late); { // the first check begins late on a busy computer
+	for late := time.Now().Add(30 * time.Second); !isStuck(ask()) && time.Now().Before(late); { // the first check may start late under load
 	}
 	before := runtime.NumGoroutine()
 	for range 100 {
@@ -198,7 +196,7 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 			t.Errorf("the replica is held: %v", err)
 		}
 	}
-	if more := runtime.NumGoroutine() - before; more > 20 { // other tests may have started some of them
+	if more := runtime.NumGoroutine() - before; more > 20 { // allow for other tests' goroutines
 		t.Errorf("%d goroutines wait for it", more)
 	}
 	close(release)

@@ -17,11 +17,11 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// cookieFile stands for a file with the cookie, which several nodes may share.
+// cookieFile is a fake cookie file, which several nodes may share.
 type cookieFile struct {
 	mu       sync.Mutex
 	text     string
-	writeErr error // the error of each write, nil if writing works
+	writeErr error // if set, every write fails with it
 }
 
 func (v *cookieFile) Source() string     { return "the file of a test" }
@@ -42,7 +42,7 @@ func (v *cookieFile) Load() (string, error) {
 	return v.text, nil
 }
 
-// allAccept reports whether each live node accepts exactly the cookies with these fingerprints.
+// allAccept reports whether every live node accepts exactly the cookies with these fingerprints.
 func (l *lab) allAccept(want ...string) bool {
 	for _, n := range l.living() {
 		c, err := n.Cookie(l.t.Context())
@@ -53,9 +53,8 @@ func (l *lab) allAccept(want ...string) bool {
 	return true
 }
 
-// startWriting makes each node write at the given interval, alternately on its own replica and
-// through a gate that may run elsewhere. The returned function stops the writes. It returns the
-// plates of the successful ones, and the errors of the others.
+// startWriting makes each node write at the given interval, alternating between direct entries and gate requests. stop
+// ends the writes, and returns the plates that were acknowledged and the errors for the rest.
 func (l *lab) startWriting(every time.Duration, nodes ...*testNode) (stop func() (acked []lot.Plate, failed []error)) {
 	ctx, cancel := context.WithCancel(l.t.Context())
 	var mu sync.Mutex
@@ -90,8 +89,7 @@ func (l *lab) startWriting(every time.Duration, nodes ...*testNode) (stop func()
 	}
 }
 
-// While the nodes rotate the cookie, all writes succeed and none is lost, and no node lists another
-// one as failed.
+// During a cookie rotation, no write may fail or be lost, and no node may be marked as failed.
 func TestRotateCookieUnderLoad(t *testing.T) {
 	testkit.NeedsLong(t, "puts nodes under load")
 	for _, names := range [][]string{
@@ -130,7 +128,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 					if len(r.Nodes) != len(names) {
 						t.Errorf("the result lists %d nodes: %+v", len(r.Nodes), r.Nodes)
 					}
-					time.Sleep(7 * time.Second) // wait until the nodes have closed the connections made with the old cookie
+					time.Sleep(7 * time.Second) // let the nodes close the connections that use the old cookie
 					acked, failed := stop()
 					if len(failed) > 0 {
 						t.Errorf("%d of %d writes were not answered: %v", len(failed), len(failed)+len(acked), failed[0])
@@ -160,7 +158,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	}
 }
 
-// acceptedCookies lists the cookies that each live node accepts, for failure messages.
+// acceptedCookies describes the cookies that each live node accepts, for failure messages.
 func (l *lab) acceptedCookies() string {
 	var b strings.Builder
 	for _, n := range l.living() {
@@ -170,8 +168,8 @@ func (l *lab) acceptedCookies() string {
 	return b.String()
 }
 
-// A node that starts with the old cookie ends with an error, which says when the cookie was rotated
-// and what to do. A node with the new cookie joins.
+// A node that starts with the old cookie must exit with an error that says when it was rotated and what to do. One with
+// the new cookie must be able to join.
 func TestOldCookieIsRefused(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -188,7 +186,7 @@ func TestOldCookieIsRefused(t *testing.T) {
 		if strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v has lines", err)
 		}
-		// A node that finds the cluster by a name must not start a second cluster.
+		// With DNS discovery, too, it must exit rather than bootstrap a second cluster.
 		b := &fakeDNS{}
 		b.set(nil, nodes[0].Addr(), nodes[1].Addr())
 		if err := l.awaitRefusal(l.launch("later", searchWith(b))); !strings.Contains(err.Error(), "rotated at 2000-") {
@@ -206,8 +204,7 @@ func TestOldCookieIsRefused(t *testing.T) {
 	})
 }
 
-// If no node can save the new cookie, the cluster refuses to rotate to a random one, because no
-// user could find out what it is.
+// Rotating to a random cookie must be refused if no node can save it, since the user could never find out what it is.
 func TestRandomCookieNeedsFile(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -239,14 +236,13 @@ func TestRandomCookieNeedsFile(t *testing.T) {
 	})
 }
 
-// fullDisk is a cookie file on a full disk. Its method Check succeeds, and only writing fails.
+// fullDisk is a cookie file on a full disk: Check succeeds, but Keep fails.
 type fullDisk struct{ cookieFile }
 
 func (v *fullDisk) Keep(string) error { return errors.New("no space left on device") }
 
-// After a rotation to a random cookie, it turns out that no node can save the cookie. The result
-// asks the user to rotate again, to a cookie of their own, because new nodes could not know the
-// random one.
+// If a random cookie turns out to be impossible to save, new nodes can't learn it, so the result must tell the user to
+// rotate again to a cookie of their own.
 func TestRandomCookieNotSaved(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Vault = &fullDisk{} }
@@ -272,7 +268,7 @@ func TestRandomCookieNotSaved(t *testing.T) {
 	})
 }
 
-// A rotation changes nothing if a live member cannot be reached.
+// A rotation must change nothing if a live member is unreachable.
 func TestRotationWithUnreachableNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -284,7 +280,7 @@ func TestRotationWithUnreachableNode(t *testing.T) {
 			t.Errorf("rotating while harry is cut off: got %v, want an error that mentions harry", err)
 		}
 		l.heal([]string{"harry"}, []string{"larry"})
-		time.Sleep(3 * time.Second) // the delayed order reaches harry, and the nodes roll it back
+		time.Sleep(3 * time.Second) // let the delayed request reach harry and be rolled back
 		l.eventually(10*time.Second, "all nodes to accept only the old cookie", func() bool { return l.allAccept(simcluster.Keys().Fingerprint()) })
 		l.settled(10 * time.Second)
 		if _, err := nodes[1].RotateCookie(t.Context(), "next"); err != nil {
@@ -293,7 +289,7 @@ func TestRotationWithUnreachableNode(t *testing.T) {
 	})
 }
 
-// Of several rotations at once, one succeeds and the others are refused.
+// Exactly one of several concurrent rotations must succeed, and the others must be refused.
 func TestConcurrentRotations(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

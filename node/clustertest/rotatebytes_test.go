@@ -18,7 +18,7 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// latin1 is a cookie that an editor has saved in Latin-1, which is not valid UTF-8.
+// latin1 is a cookie saved by an editor in Latin-1, so it isn't valid UTF-8.
 const latin1 = "sch\xf6n"
 
 // latin1File is a cookie file whose name is not valid UTF-8.
@@ -28,8 +28,7 @@ func (v *latin1File) Source() string     { return "the file /home/" + latin1 }
 func (v *latin1File) Check(string) error { return errors.New("put it into /home/" + latin1) }
 func (v *latin1File) Keep(string) error  { return v.Check("") }
 
-// Cookies and names of cookie files may consist of any bytes. A rotation to such a cookie reaches
-// every node.
+// Cookies and cookie file names are arbitrary bytes, so a rotation must work even if neither is valid UTF-8.
 func TestRotateToNonUTF8Cookie(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Vault = &latin1File{} }
@@ -57,8 +56,8 @@ func TestRotateToNonUTF8Cookie(t *testing.T) {
 	})
 }
 
-// An older node receives the cookie as a Protobuf string, which must be UTF-8. A rotation to a
-// cookie that is not UTF-8 fails, names the cause and changes nothing.
+// Older nodes receive the cookie as a Protobuf string, which must be UTF-8. With one of them in the cluster, rotating
+// to a non-UTF-8 cookie must fail, say why and change nothing.
 func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {
@@ -96,8 +95,7 @@ func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
 	})
 }
 
-// A program that embeds a node may describe a fault with any bytes. The fault still reaches the
-// other nodes.
+// A program that embeds a node can put any bytes in a fault's description, and the fault must still reach the other nodes.
 func TestFaultWithNonUTF8Description(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")

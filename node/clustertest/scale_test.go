@@ -17,37 +17,37 @@ import (
 )
 
 const (
-	scaleHop     = 200 * time.Microsecond // the delay of the network
-	scaleQuiet   = 5 * time.Second        // by then, the gossip and the extra pulls after a change or a join are over
-	scaleIdle    = 15 * time.Second       // how long each sample of idle traffic takes
-	scaleRepeats = 3                      // the number of changes and of joins
+	scaleHop     = 200 * time.Microsecond // one-way network latency
+	scaleQuiet   = 5 * time.Second        // long enough for the gossip and extra pulls after a change or join to die down
+	scaleIdle    = 15 * time.Second       // length of each sample of idle traffic
+	scaleRepeats = 3                      // how many changes and joins to average over
 
-	scaleIdleRate = 2.5 // an idle node sends fewer packets per second: a probe and an answer
+	scaleIdleRate = 2.5 // packets per second; an idle node's probe and ack stay below this
 )
 
-// TestScale prints what each node of a large cluster sends, with the LAN profile and the default intervals. It is a
+// TestScale prints the traffic per node in a large cluster, with the LAN profile and default intervals. It is really a
 // benchmark, but virtual time needs a *testing.T, so it is a test that runs only if -run names it:
 //
 //	go test ./node/clustertest -v -run 'TestScale/nodes=30$'
 //	go test ./node/clustertest -v -run 'TestScale/nodes=100$'
 //	go test ./node/clustertest -v -run 'TestScale/nodes=300$' -timeout 2h
 //
-// On two cores, 100 nodes take two minutes and 2 GB of memory, and 300 take about a quarter of an hour and 11 GB.
+// On two cores, 100 nodes take two minutes and 2 GB of memory, and 300 take about 15 minutes and 11 GB.
 //
-// The nodes start one after another, and each joins the first one, as they would on separate machines. The table shows the
-// mean per node. Packets are UDP packets, kB covers UDP and TCP without their headers, and a TLS connection counts for the
-// node that dials. A change and a join are net of idle traffic.
+// The nodes start one at a time and join the first, as they would on separate machines. The table shows means per node.
+// Packets are UDP only, kB covers UDP and TCP payloads, and a TLS connection is counted for the node that dials. The
+// figures for a change and a join exclude idle traffic.
 //
-// The idle figures are those of a young cluster. A joining node dials all older ones, but they dial it only when they first
-// pull from it. Until each node has dialled every other, some of the regular pulls cost a TLS handshake.
+// The idle figures are for a young cluster. A joiner dials all the older nodes, but they don't dial it until they first
+// pull from it. Until every node has dialled every other, some periodic pulls cost a TLS handshake.
 //
-// Only the start includes memberlist's exchanges of member lists. The regular ones come in waves, 15 seconds apart at 30
-// nodes and 75 at 300, which would swamp the bytes of a change.
+// Only the "start" row includes memberlist's push/pull exchanges. The periodic ones come in waves, 15 seconds apart at
+// 30 nodes and 75 at 300, and would swamp the cost of a change.
 func TestScale(t *testing.T) {
 	if !strings.Contains(flag.Lookup("test.run").Value.String(), t.Name()) {
 		t.Skip("a benchmark; run it with -run TestScale")
 	}
-	// Undo the savings of main_test.go: handshakes must have their real size, and memory is what limits this test.
+	// Undo the speedups in main_test.go: handshakes must be their real size, and this test is limited by memory.
 	t.Setenv("GODEBUG", "tlsmlkem=1")
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	for _, size := range []int{30, 100, 300} {
@@ -69,7 +69,7 @@ func measureScale(t *testing.T, l *lab, size int) {
 			l.start(name, joining(first.Addr()))
 		}
 		l.settled(testkit.Patience)
-		// With hundreds of nodes, the gossip about the joins can outlast scaleQuiet, and would count as idle traffic.
+		// With hundreds of nodes, gossip about the joins can outlast scaleQuiet and would be counted as idle traffic.
 		for isBusy := true; isBusy; {
 			sent := meter.during(func() { time.Sleep(scaleQuiet) })
 			isBusy = sent.per(scaleQuiet.Seconds()*float64(size)).packets > scaleIdleRate
@@ -77,7 +77,8 @@ func measureScale(t *testing.T, l *lab, size int) {
 	})
 	meter.ignoresLists.Store(true)
 
-	// Idle traffic declines as the links fill in, so each cost is net of the mean of a sample before it and one after it.
+	// Idle traffic declines as connections get established, so subtract the mean of samples taken before and after each
+	// action.
 	measureIdle := func() trafficCount { return meter.during(func() { time.Sleep(scaleIdle) }).per(scaleIdle.Seconds()) }
 	idle := measureIdle()
 	latestIdle := idle
@@ -113,7 +114,7 @@ func measureScale(t *testing.T, l *lab, size int) {
 	printRow("one join", join)
 	table.Flush()
 
-	// Every node that stops tries to hand its lot to all the others. That is cheapest if their calls simply hang.
+	// Each stopping node tries to hand its lot over to all the others, which is cheapest if those calls simply hang.
 	for _, n := range l.living() {
 		n.host.Freeze(true)
 	}
@@ -131,7 +132,7 @@ func (c trafficCount) per(n float64) trafficCount { return trafficCount{}.plus(1
 
 // A trafficMeter is a simnet.Carrier that counts what it carries.
 type trafficMeter struct {
-	ignoresLists atomic.Bool // don't count the streams of memberlist
+	ignoresLists atomic.Bool // exclude memberlist's streams
 
 	mu    sync.Mutex
 	total trafficCount
@@ -160,7 +161,7 @@ func (m *trafficMeter) OpenStream(_, _ string) (there, back simnet.CarryWrite) {
 	return carry, carry
 }
 
-// add counts traffic, and returns the new total.
+// add adds c to the total, and returns the new total.
 func (m *trafficMeter) add(c trafficCount) trafficCount {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -168,7 +169,7 @@ func (m *trafficMeter) add(c trafficCount) trafficCount {
 	return m.total
 }
 
-// during returns the traffic of all nodes while f runs.
+// during returns the traffic that all nodes send while f runs.
 func (m *trafficMeter) during(f func()) trafficCount {
 	before := m.add(trafficCount{})
 	f()

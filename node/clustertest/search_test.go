@@ -35,8 +35,7 @@ func plates(vs []lot.Vehicle) []lot.Plate {
 	return all
 }
 
-// A search looks at a limited number of vehicles. It still finds a vehicle if the user types its
-// complete plate.
+// A search scans only a limited number of vehicles, but must always find an exact plate.
 func TestSearchInALargeLot(t *testing.T) {
 	needsLongWithoutRace(t, "a hundred thousand vehicles")
 	inLab(t, func(t *testing.T, l *lab) {

@@ -14,7 +14,7 @@ import (
 
 const scriptPort = 7946
 
-// launchScript starts a node as a script would be started if it had taken the port of its --join node.
+// launchScript launches a script's node that has itself bound the address given in its --join.
 func (l *lab) launchScript(name string, hasDisk bool) *testNode {
 	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, hasDisk) }
 	defer func() { l.beforeRun = nil }()
@@ -52,7 +52,8 @@ func TestScriptAtItsJoinAddressUsesDisk(t *testing.T) {
 	})
 }
 
-// The neighbour would adopt the script's old copy, and pass it off as the current lot to the next script.
+// A script must not share its stored lot with an empty neighbour, which would adopt the stale copy and pass it off as
+// current to the next script.
 func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -69,7 +70,8 @@ func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 	})
 }
 
-// Joining would make the neighbour stop dialling that address, or found a Raft group that loses its majority at once.
+// A script must not join an empty neighbour. That would make the neighbour stop dialling the address, or bootstrap a
+// Raft group that immediately loses its majority.
 func TestScriptAtItsJoinAddressLeavesEmptyNeighbourAlone(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		gary := d.start("gary")
@@ -112,7 +114,8 @@ func TestScriptAtItsJoinAddressTakesNoVoteToItsDisk(t *testing.T) {
 	})
 }
 
-// Under a stopped member's name, the script would keep that member from restarting, and a Raft leader would drop its vote.
+// A script must not take a stopped member's name. That would keep the member from restarting, and a Raft leader would
+// drop its vote.
 func TestScriptAtItsJoinAddressAvoidsMembersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger   string

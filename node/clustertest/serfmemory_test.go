@@ -8,8 +8,7 @@ import (
 	"parking/node"
 )
 
-// Serf forgets failed members after an hour. After a longer partition, the two sides still find
-// each other through the addresses in --join.
+// Serf forgets failed members after an hour. After a longer partition, the sides must still find each other through --join.
 func TestPartitionOutlastsSerfMemory(t *testing.T) {
 	skipUnderRace(t, "an hour of four nodes")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -34,8 +33,8 @@ func TestPartitionOutlastsSerfMemory(t *testing.T) {
 	})
 }
 
-// In a large cluster, each node watches only some peers. Nodes that have left do not make a cluster
-// large, so the others still notice a crash at once.
+// In a large cluster, each node watches only some of its peers. Departed nodes must not count towards that size, or a
+// crash could take seconds to detect.
 func TestCrashNoticedAfterManyLeaves(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary")

@@ -9,8 +9,8 @@ import (
 	"parking/node"
 )
 
-// When a user changes the number of gates, the nodes start the new gates or stop the surplus ones. The remaining
-// gates do not move, and a gate that starts again keeps its counts.
+// Changing the number of gates must start or stop gates without moving the others. A gate that reopens must keep its
+// counters.
 func TestSetGates(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -69,8 +69,8 @@ func TestSetGates(t *testing.T) {
 	})
 }
 
-// A user sets fewer spaces than there are vehicles. All vehicles stay, the nodes show the overbooking, and
-// the gates admit no more.
+// Shrinking the lot below its occupancy must keep every vehicle, report the overbooking and stop the gates from
+// admitting more.
 func TestSetSpacesBelowOccupancy(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -99,8 +99,7 @@ func TestSetSpacesBelowOccupancy(t *testing.T) {
 	})
 }
 
-// Nodes change the same settings at the same time, sometimes during a partition. Afterwards all
-// nodes agree on the values and the gates.
+// Nodes must agree on the settings after changing them concurrently, with or without a partition.
 func TestConcurrentSettings(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -132,7 +131,7 @@ func TestConcurrentSettings(t *testing.T) {
 	})
 }
 
-// Gates open, close and move at the same time, and the cluster becomes stable.
+// The cluster must settle even if gates are opened, closed and moved concurrently.
 func TestSettingsRaceWithMoves(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -166,8 +165,7 @@ func TestSettingsRaceWithMoves(t *testing.T) {
 	})
 }
 
-// A joiner adopts the settings of the cluster. It reports a difference only if its user has set the
-// value explicitly.
+// A joiner must adopt the cluster's settings, and mention a difference only if its user set that value explicitly.
 func TestJoinerAdoptsSettings(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Spaces = node.Setting{Value: 10, Given: true} })
@@ -188,7 +186,7 @@ func TestJoinerAdoptsSettings(t *testing.T) {
 		if got := larry.received(node.Notice); len(got) > 0 {
 			t.Errorf("larry's notices: %+v", got)
 		}
-		// If a user changes a setting, the nodes announce an event and not a notice.
+		// A later change must be announced as a SettingSet event, not as a notice.
 		if err := gary.SetSpaces(t.Context(), 20); err != nil {
 			t.Fatal(err)
 		}

@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// With a replicated log, an entry at a follower takes as long as four messages: to the leader, to a voter, and both
-// ways back. It must not also wait until earlier messages have an answer.
+// Under Raft, a write must take at most four message delays: from a follower to the leader, on to a voter, and back. It
+// must not also wait for replies to earlier messages.
 func TestEntryOnSlowLinks(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

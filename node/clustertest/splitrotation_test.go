@@ -10,8 +10,8 @@ import (
 	"parking/node"
 )
 
-// Both sides of a partition rotate the cookie. After the heal each node reports once what its user
-// must do. When a user does that, the sides merge and no write is lost.
+// If both sides of a partition rotate the cookie, each node must tell its user what to do after the heal, once per
+// peer. Following that advice must merge the sides without losing a write.
 func TestBothSidesOfPartitionRotate(t *testing.T) {
 	for what, unite := range map[string]func(nodes []*testNode) error{
 		"one node accepts": func(nodes []*testNode) error {
@@ -56,9 +56,9 @@ func bothSidesRotate(t *testing.T, l *lab, unite func([]*testNode) error) {
 				notices++
 			}
 		}
-		want := 1 // one notice, which is about harry
+		want := 1 // about harry
 		if n == nodes[2] {
-			want = 2 // one notice about larry, and one about gary
+			want = 2 // one each about larry and gary
 		}
 		if notices != want {
 			t.Errorf("%s has %d notices: %+v", n.Name(), notices, n.received(node.Notice))
@@ -89,9 +89,8 @@ func bothSidesRotate(t *testing.T, l *lab, unite func([]*testNode) error) {
 	l.settled(10 * time.Second)
 }
 
-// The other nodes rotate the cookie while one node is cut off. After the heal, that node reports
-// this. When its user accepts the new cookie, the node joins again, and the others receive its
-// acknowledged writes.
+// A node that was cut off for a whole rotation must report it after the heal. Once its user accepts the new cookie, it
+// must rejoin without losing its writes.
 func TestNodeMissesWholeRotation(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

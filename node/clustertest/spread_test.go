@@ -8,8 +8,7 @@ import (
 	"parking/node"
 )
 
-// Spread returns the route of a change to each node: with gossip it leads over other nodes, and with direct pushes it
-// does not.
+// Spread must report a change's route to each node: several hops with gossip, and one with direct pushes.
 func TestSpread(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {
@@ -31,7 +30,7 @@ func TestSpread(t *testing.T) {
 						t.Errorf("%s has the change from %q after %d hops, and %q after %d", a.Node, a.From, a.Hops, a.From, hops[a.From])
 					}
 				}
-				// Each node sends an event four times. So with gossip, larry itself reaches at most four of the six others.
+				// Each node gossips an event four times, so larry reaches at most four of the six others directly.
 				switch push {
 				case node.Gossip:
 					if longest < 2 {
@@ -53,9 +52,9 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-// spreadByPush lets a car in at origin, and returns the routes of this change as asker reports them. Gossip picks its
-// targets at random, and misses one of seven nodes about once in a hundred changes. That node pulls the change, which
-// then has no route. So spreadByPush tries other cars, until one change has reached all nodes without a pull.
+// spreadByPush records an entry at origin, and returns its routes as reported by asker. Gossip picks targets at random,
+// and about one change in a hundred misses one of seven nodes. That node pulls the change, which leaves no route, so
+// spreadByPush retries with new plates until no pull is involved.
 func spreadByPush(t *testing.T, origin, asker *testNode) []node.Arrival {
 	t.Helper()
 	const tries = 5

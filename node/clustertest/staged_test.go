@@ -15,8 +15,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// A node starts to rotate the cookie on gary, and ends before it has finished. gary forgets the new
-// cookie after ten minutes, and then refuses nodes that use it.
+// If a rotation's coordinator disappears after staging a cookie, the member must forget that cookie after ten minutes
+// and refuse nodes that use it.
 func TestStagedCookieIsForgotten(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -56,7 +56,7 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 	})
 }
 
-// A node forgets a staged cookie by itself if it never learns how the rotation ended.
+// A staged cookie must expire even if the rollback never arrives.
 func TestStagedCookieExpires(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {

@@ -18,9 +18,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// All peers list a node as failed, and the node does not receive that news. It notices this when it
-// compares its members with a peer, and becomes a member again, even while its own view keeps
-// changing.
+// A node that misses the gossip declaring it dead must find out by comparing member lists with a peer, and rejoin, even
+// while its own view keeps changing.
 func TestNodeListedAsFailed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {
@@ -39,7 +38,7 @@ func TestNodeListedAsFailed(t *testing.T) {
 			return n
 		}
 		l.reportDead("larry", peers)
-		l.net.SetLoss(1) // larry must not learn by gossip that its peers list it as dead
+		l.net.SetLoss(1) // keep larry from hearing the gossip and refuting it
 		l.eventually(time.Second, "the peers to believe it", func() bool { return listed() == 0 })
 		time.Sleep(time.Second)
 		l.net.SetLoss(0)
@@ -51,14 +50,14 @@ func TestNodeListedAsFailed(t *testing.T) {
 			if time.Since(begin) > 10*time.Second {
 				t.Fatalf("%d of %d peers list larry\n%s", listed(), len(peers), l.dump())
 			}
-			larry.AssumeDead("gary") // gary answers, so larry soon lists it as alive again
+			larry.AssumeDead("gary") // churn larry's view; gary responds, so it is soon listed again
 		}
 		t.Logf("listed by all after %v", time.Since(begin))
 	})
 }
 
-// A node leaves, and its new process starts while links are slow and partitions come and go. So some nodes miss the
-// gossip about it. They list it soon all the same, although Serf exchanges the member lists only once a minute.
+// Slow links and partitions can make nodes miss the gossip about a restart. They must still list the new process
+// promptly, although Serf's periodic push/pull runs only once a minute.
 func TestNodesMissNewProcess(t *testing.T) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		t.Run(ledger, func(t *testing.T) {
@@ -82,15 +81,15 @@ func TestNodesMissNewProcess(t *testing.T) {
 	}
 }
 
-// refusesHello refuses the call Hello, so that peers cannot reconnect to the node.
+// refusesHello rejects the Hello RPC, so that peers can't reconnect to the node.
 type refusesHello struct{ wireconnect.PeerHandler }
 
 func (refusesHello) Hello(context.Context, *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	return nil, errors.New("busy")
 }
 
-// reportDead sends memberlist's message that the named node is dead. The incarnation number in it
-// is so high that the receivers believe the message.
+// reportDead sends the given nodes a memberlist "dead" message for name, with an incarnation number high enough to be
+// believed.
 func (l *lab) reportDead(name string, to []*testNode) {
 	l.t.Helper()
 	host, err := l.net.Host("10.0.0.8", 9000)
@@ -98,7 +97,7 @@ func (l *lab) reportDead(name string, to []*testNode) {
 		l.t.Fatal(err)
 	}
 	text := func(b []byte, s string) []byte { return append(append(b, 0xa0|byte(len(s))), s...) }
-	m := text([]byte{5, 0x80 | 3}, "Incarnation") // the type of the message, and a map in MessagePack
+	m := text([]byte{5, 0x80 | 3}, "Incarnation") // message type 5 (dead), then a MessagePack map of three fields
 	m = binary.BigEndian.AppendUint32(append(m, 0xce), 1000)
 	m = text(text(text(text(m, "Node"), name), "From"), to[0].Name())
 
@@ -124,8 +123,8 @@ func (l *lab) reportDead(name string, to []*testNode) {
 	time.Sleep(time.Millisecond)
 }
 
-// All nodes but one crash and restart before SWIM notices. The remaining node lists each restarted
-// node as soon as that node is ready, even if it has joined through another node.
+// If all nodes but one crash and restart before SWIM notices, the survivor must list them promptly, including those
+// that joined through another node.
 func TestMostNodesRestartAtOnce(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) {
@@ -147,11 +146,11 @@ func TestMostNodesRestartAtOnce(t *testing.T) {
 	})
 }
 
-// latestFirst is a directory that lists the latest node first.
+// latestFirst is a directory that lists the newest node first.
 type latestFirst struct{ node.Directory }
 
 func (d latestFirst) Neighbours() ([]node.Neighbour, error) {
-	time.Sleep(time.Millisecond) // wait until all nodes are listed
+	time.Sleep(time.Millisecond) // let all the nodes register first
 	all, err := d.Directory.Neighbours()
 	slices.Reverse(all)
 	return all, err

@@ -16,13 +16,13 @@ import (
 	"parking/node/event"
 )
 
-// A stall lets the syncs of a simulated disk hang.
+// A stall makes a simulated disk's syncs hang.
 type stall struct {
-	skipped atomic.Int32 // the number of syncs that still succeed, minus the number of those that hang
+	skipped atomic.Int32 // syncs left before the stall; negative once one hangs
 	over    chan struct{}
 }
 
-// addStall gives a node a disk whose syncs succeed until the test calls begin. The test must close over at its end.
+// addStall gives a node a disk that works until begin is called. The test must close over before it ends.
 func (d *disks) addStall(name string) *stall {
 	s := &stall{over: make(chan struct{})}
 	s.skipped.Store(1e9)
@@ -35,10 +35,10 @@ func (d *disks) addStall(name string) *stall {
 	return s
 }
 
-// begin lets all syncs hang, except for the given number of next ones.
+// begin lets skipped more syncs succeed, and makes the rest hang.
 func (s *stall) begin(skipped int32) { s.skipped.Store(skipped) }
 
-// awaitEnd waits until a node has ended by itself, and returns its error.
+// awaitEnd waits for n to exit on its own, and returns its error.
 func (l *lab) awaitEnd(n *testNode, within time.Duration) error {
 	l.t.Helper()
 	l.eventually(within, "the end of "+n.Name(), func() bool { return len(n.done) > 0 })
@@ -51,7 +51,7 @@ func (l *lab) awaitEnd(n *testNode, within time.Duration) error {
 	return err
 }
 
-// noticesOf collects the later notices of a node.
+// noticesOf collects n's notices from now on.
 func noticesOf(n *testNode) *logLines {
 	notices := new(logLines)
 	n.Events().Notices.Attach(func(e event.Notice) { _, _ = notices.Write([]byte(e.Text)) })
@@ -65,8 +65,8 @@ func wantError(t *testing.T, err error, part string) {
 	}
 }
 
-// Under "raft", commands at a node with a hanging sync fail in time, and name the disk. Then the node ends, and its
-// gates move.
+// Under Raft, commands on a node whose fsync hangs must fail promptly and blame the disk. The node must then exit, so
+// that its gates move.
 func TestHangingSyncOfVoter(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		d, names := l.addDisks(node.RaftLedger, 0), []string{"larry", "gary", "harry"}
@@ -75,7 +75,7 @@ func TestHangingSyncOfVoter(t *testing.T) {
 		l.rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] }) // larry may lead or follow
 		d.startAll(names...)
 		larry, gary := d.get("larry"), d.get("gary")
-		_ = larry.Move(t.Context(), 1, "larry") // the gate may run there already
+		_ = larry.Move(t.Context(), 1, "larry") // fails harmlessly if the gate is already there
 		s.begin(0)
 		began := time.Now()
 		_, err := larry.TrackEntry(t.Context(), "A", 1)
@@ -92,7 +92,7 @@ func TestHangingSyncOfVoter(t *testing.T) {
 	})
 }
 
-// Under "crdt", a node with a hanging sync goes on, warns, and ends after a minute.
+// With the CRDT ledger, a node whose fsync hangs must warn but keep accepting writes, and exit after a minute.
 func TestHangingSyncOfDocument(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -110,8 +110,8 @@ func TestHangingSyncOfDocument(t *testing.T) {
 	})
 }
 
-// Whichever sync hangs, also one with which the journal begins a segment or ends a snapshot, commands and the leave
-// keep their time limits. After kill -9, the disk has each confirmed vehicle.
+// Writes and shutdown must meet their deadlines whichever fsync hangs, including those that start a segment or finish a
+// snapshot. With the CRDT ledger, every confirmed vehicle must also survive kill -9.
 func TestTimeLimitsWhileSyncHangs(t *testing.T) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		for skipped := range int32(4) {
@@ -152,8 +152,8 @@ func TestTimeLimitsWhileSyncHangs(t *testing.T) {
 	}
 }
 
-// With syncs of a second, three nodes open a lot, and let vehicles through a gate from each node. They go on after the
-// death of the leader, and after the death of all nodes.
+// Even if every fsync takes a second, a Raft cluster must bootstrap, serve gate requests from every node, and recover
+// from a leader crash and a total power failure.
 func TestLotOnSlowDisks(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		d, names := l.addDisks(node.RaftLedger, 0), []string{"larry", "gary", "harry"}

@@ -48,7 +48,7 @@ func TestWalkThrough(t *testing.T) {
 	})
 }
 
-// Nodes that start within a few milliseconds of each other agree on one owner for each gate.
+// Nodes that start within milliseconds of each other must agree on one owner per gate.
 func TestNodesStartTogether(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -84,8 +84,7 @@ func TestNodesStartTogether(t *testing.T) {
 	}
 }
 
-// The cluster refuses nodes that have another cookie or another cluster name, says why, and
-// continues as before.
+// A node with a different cookie or cluster name must be refused with an explanation, and must not disturb the cluster.
 func TestStrangersAreRefused(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary", "harry")
@@ -103,7 +102,7 @@ func TestStrangersAreRefused(t *testing.T) {
 				t.Errorf("a node of another %s was refused with %q", what, err)
 			}
 		}
-		// A stranger listens at the address of a neighbour in the directory.
+		// A stranger in the directory must not keep a new node from joining.
 		l.start("loner", func(c *node.Config) { c.Keys = simcluster.KeysOf("x"); c.Directory = nil })
 		l.mu.Lock()
 		l.listed = append(l.listed, node.Neighbour{Name: "loner", Addr: l.nodes["loner"].Addr()})
@@ -112,7 +111,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		l.mu.Lock()
 		loner := l.nodes["loner"]
-		loner.dead = true // so that the checks below ignore it
+		loner.dead = true // exclude it from the checks below
 		l.mu.Unlock()
 		if n := loner.countAlive(); n != 1 {
 			t.Errorf("the stranger lists %d members, want itself alone", n)
@@ -124,7 +123,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	})
 }
 
-// The first node runs all gates, however soon the others follow.
+// The first node must keep all the gates, however soon the others follow.
 func TestFirstNodeRunsAllGates(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.start("zed")
@@ -139,8 +138,7 @@ func TestFirstNodeRunsAllGates(t *testing.T) {
 	})
 }
 
-// The members list a joiner long before Serf exchanges lists of members, even if all gossip about
-// the join is lost.
+// Even if all gossip about a join is lost, members must list the joiner long before Serf's periodic push/pull.
 func TestJoinWithoutGossip(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Directory = nil })
@@ -154,8 +152,8 @@ func TestJoinWithoutGossip(t *testing.T) {
 	})
 }
 
-// A restarted node and the others list each other long before Serf exchanges lists of members, even
-// if all gossip about the restart is lost.
+// Even if all gossip about a restart is lost, the node and its peers must list each other long before Serf's periodic
+// push/pull.
 func TestRestartWithoutGossip(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		gary := l.start("gary", func(c *node.Config) { c.Directory = nil })
@@ -175,8 +173,7 @@ func TestRestartWithoutGossip(t *testing.T) {
 	})
 }
 
-// Before a node is ready, its methods that change something wait, and its other methods return
-// nothing.
+// Until a node is ready, its getters must return empty results and its writes must wait rather than fail.
 func TestMethodsBeforeReady(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		n := l.launch("larry")

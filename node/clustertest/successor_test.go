@@ -9,12 +9,12 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Another node takes the port of a member that has left or died. The former members go on calling there. A node with
-// the cookie is not disturbed by that, and one without it only rarely. When the member returns, they still find it.
+// Members keep dialling a departed node's address, even after another node takes the port. That must not bother a successor
+// with the same cookie, and only rarely one without it. The members must still find the original node when it returns.
 func TestSuccessorAtFormerAddress(t *testing.T) {
 	for what, c := range map[string]struct {
 		change       func(*node.Config)
-		mostRefusals uint64 // in a minute
+		mostRefusals uint64 // per minute
 	}{
 		"another name":    {func(*node.Config) {}, 0},
 		"another cluster": {func(c *node.Config) { c.Cluster = "garage" }, 0},

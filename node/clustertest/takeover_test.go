@@ -7,9 +7,8 @@ import (
 	"parking/node"
 )
 
-// During a partition, the other nodes take over larry's gates, because they list larry as failed.
-// After the heal, all nodes list larry as alive, so none of them says that the gates moved because
-// larry failed.
+// Gates move during a partition because larry appears to have failed. After the heal, larry is listed as alive, so no
+// node may give "larry failed" as the reason.
 func TestGatesTakenOverDuringPartition(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -43,7 +42,7 @@ func TestGatesTakenOverDuringPartition(t *testing.T) {
 	})
 }
 
-// After a crash, the nodes report the failure as the reason why the gates moved.
+// After a real crash, the reason given for moving the gates must be the failure.
 func TestGatesTakenOverAfterCrash(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

@@ -12,8 +12,7 @@ import (
 	"parking/node/member"
 )
 
-// A joiner lacks changes that the log no longer has. It gets the full state, and announces it as
-// one event.
+// A joiner that needs changes that have dropped out of the log must get the full state, without an event for each vehicle.
 func TestJoinerReceivesFullState(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -53,7 +52,7 @@ func TestJoinerReceivesFullState(t *testing.T) {
 	})
 }
 
-// Several nodes could send the full state to a joiner, but only one does.
+// Although several nodes could send a joiner the full state, only one must do so.
 func TestJoinerReceivesStateOnce(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "curly")
@@ -88,8 +87,7 @@ func TestJoinerReceivesStateOnce(t *testing.T) {
 	})
 }
 
-// The node that sends the full state crashes or is cut off during the transfer. The joiner gets the
-// state from another one.
+// If a node crashes or is cut off while it may be sending the full state, the joiner must still get all of it.
 func TestSenderFailsDuringTransfer(t *testing.T) {
 	inLabs(t, 8, func(t *testing.T, l *lab) {
 		took := l.largeLot(largeLotSize)
@@ -109,8 +107,8 @@ func TestSenderFailsDuringTransfer(t *testing.T) {
 	})
 }
 
-// A node joins while another one writes more than the log holds. It becomes ready with everything
-// recorded before its start, receives the rest later, and can take over gates.
+// A node that joins while writes overrun the log must have all earlier writes by the time it is ready. It must then
+// catch up on the rest and be able to take over gates.
 func TestJoinUnderLoad(t *testing.T) {
 	testkit.NeedsLong(t, "writes seven times as many changes as the log holds")
 	inLabs(t, 2, func(t *testing.T, l *lab) {
@@ -132,13 +130,13 @@ func TestJoinUnderLoad(t *testing.T) {
 		const before = crdt.DefaultLog + 1000
 		write(before)
 		sent := larry.Status().Sent.Streams
-		l.net.SetDelay(20 * time.Millisecond) // slows down the transfer of a state
+		l.net.SetDelay(20 * time.Millisecond) // slow down the state transfer
 		gary := l.launch("gary")
 		stopPolling := l.pollReadiness(gary)
 		for larry.Status().Sent.Streams < sent+5*before {
 			time.Sleep(time.Millisecond)
 		}
-		for range 6 { // the joiner is receiving a state without these writes
+		for range 6 { // the state in transit doesn't include these writes
 			write(before)
 			time.Sleep(40 * time.Millisecond)
 		}
@@ -161,8 +159,8 @@ func TestJoinUnderLoad(t *testing.T) {
 	})
 }
 
-// A joiner crashes several times while it receives the full state, and starts again with the same
-// name. In the end it has all vehicles. At any moment it shows either none of them or all.
+// A state transfer must be atomic: a joiner that keeps crashing partway through must only ever show no vehicles or all
+// of them, and must get them all in the end.
 func TestJoinerCrashesDuringTransfer(t *testing.T) {
 	inLabs(t, 12, func(t *testing.T, l *lab) {
 		took := l.largeLot(largeLotSize)
@@ -177,7 +175,7 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 			}
 			l.crash("harry")
 			t.Logf("died after %v of %v with %d vehicles", at, took, harry.Spaces().Taken)
-			if l.rand.IntN(2) == 0 { // otherwise it restarts at once, perhaps before the others notice the crash
+			if l.rand.IntN(2) == 0 { // otherwise restart immediately, perhaps before the crash is noticed
 				time.Sleep(time.Duration(l.rand.Int64N(int64(time.Second))))
 			}
 			port += l.rand.IntN(2) // keep the port or use the next one
@@ -193,14 +191,14 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 	})
 }
 
-// largeLotSize is a number of vehicles that do not fit into one message.
+// largeLotSize is more vehicles than fit in one message.
 const largeLotSize = 30000
 
-// largeLot starts larry and gary with the given number of vehicles, and with more changes than the
-// log holds. A joiner therefore needs the full state. It returns how long gary took to join.
+// largeLot starts larry and gary with stay vehicles and more changes than the log holds, so that a joiner needs the
+// full state. It returns how long gary took to join.
 func (l *lab) largeLot(stay int) time.Duration {
 	l.t.Helper()
-	l.disturbGossip(1, 0, 0) // otherwise Serf would send recent events to joiners
+	l.disturbGossip(1, 0, 0) // otherwise Serf would replay recent events to joiners
 	larry := l.start("larry")
 	if err := larry.SetSpaces(l.t.Context(), 2*stay); err != nil {
 		l.t.Fatal(err)
@@ -221,8 +219,7 @@ func (l *lab) largeLot(stay int) time.Duration {
 	return took
 }
 
-// slowNetwork slows down reading on connections that a node opens, so that a test can interrupt a
-// transfer.
+// slowNetwork throttles reads on a node's outgoing connections, so that a test can interrupt a transfer.
 func slowNetwork(c *node.Config) { c.Network = slowTransport{c.Network} }
 
 type slowTransport struct{ member.Transport }

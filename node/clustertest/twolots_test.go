@@ -9,14 +9,14 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// The network is cut while five nodes start, so each side opens a lot. After the heal, the younger lot ends by itself,
-// because no user has changed anything in it. Its nodes join the older one, and the verdict finds nothing wrong.
+// If the network is partitioned at startup, each side bootstraps a lot. As long as no user has changed the younger one,
+// it must dissolve after the heal, and its nodes must join the older one with a clean verdict.
 func TestUnusedLotDissolves(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
 		names := []string{"larry", "gary", "harry", "moe", "joe"}
 		for _, name := range names {
-			l.launch(name, joining(addrs(7001, len(names))...)) // on one computer, they would wait for each other
+			l.launch(name, joining(addrs(7001, len(names))...)) // bypass the directory, or they would wait for each other
 		}
 		l.cut(names[:2], names[2:])
 		l.eventually(20*time.Second, "two lots", func() bool {

@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// kill crashes a node like kill -9, and saves the history that the node has at that moment.
+// kill is like crash, but first saves the node's history for the verdict.
 func (l *lab) kill(name string) {
 	l.saveHistory(l.get(name))
 	l.crash(name)
@@ -39,8 +39,8 @@ func (l *lab) verdict(n *testNode) verdict.Report {
 	return r
 }
 
-// wantVerdict checks the outcome of a verdict. The result of each named check must match the given
-// pattern, and all other checks must have no findings.
+// wantVerdict fails the test unless r has the given outcome, each check in checks matches its pattern, and the other
+// checks have no findings.
 func (l *lab) wantVerdict(r verdict.Report, outcome verdict.Level, checks map[string]string) {
 	l.t.Helper()
 	if r.Outcome != outcome {
@@ -57,8 +57,7 @@ func (l *lab) wantVerdict(r verdict.Report, outcome verdict.Level, checks map[st
 	}
 }
 
-// matchesPattern reports whether s contains the parts of the pattern in order. Stars separate the
-// parts.
+// matchesPattern reports whether s contains pattern, in which * matches any text.
 func matchesPattern(pattern, s string) bool {
 	for part := range strings.SplitSeq(pattern, "*") {
 		i := strings.Index(s, part)
@@ -70,7 +69,7 @@ func matchesPattern(pattern, s string) bool {
 	return true
 }
 
-// Users work, a node leaves, and no fault happens. The verdict has no findings.
+// Ordinary use and a clean leave must produce no findings, except that gates may pause briefly as they move.
 func TestVerdictWithoutFaults(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -113,8 +112,8 @@ func TestVerdictWithoutFaults(t *testing.T) {
 	})
 }
 
-// Both sides of a partition fill the lot. The verdict names the partition as the cause of the
-// overbooking, which the ledger allows.
+// When both sides of a partition fill the lot, the verdict must attribute the overbooking to the partition and accept
+// it, because the ledger allows it.
 func TestVerdictAfterPartition(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -134,7 +133,7 @@ func TestVerdictAfterPartition(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		r := l.verdict(all[2])
-		l.wantVerdict(r, verdict.Kept, map[string]string{ // the node fetches histories despite injected faults
+		l.wantVerdict(r, verdict.Kept, map[string]string{ // histories are fetched across injected faults
 			"converged": "no the nodes have different states: digest", "lost": "", "gates": "split gates 1-4 ran on two nodes for *, during " + what,
 			"capacity": "over up to 6 vehicles in 4 spaces for *, during " + what, "resurrected": "", "refusals": "",
 		})
@@ -153,8 +152,8 @@ func TestVerdictAfterPartition(t *testing.T) {
 	})
 }
 
-// A node crashes before another node has its last write, so the write is lost. The verdict finds
-// the write in the node's history. It accepts the loss, because the ledger allows it.
+// A write is lost if its node crashes before replicating it. The verdict must find it in that node's history and accept
+// the loss, because the ledger allows it.
 func TestVerdictAfterCrash(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -181,8 +180,8 @@ func TestVerdictAfterCrash(t *testing.T) {
 	})
 }
 
-// A node is cut off on the network. The verdict does not count it as dead, because its history
-// shows that it runs. The outcome is inconclusive, because only that node knows its latest changes.
+// The verdict must not count an unreachable node as dead when its history shows that it is running. Only that node
+// knows its latest changes, so the outcome must be inconclusive.
 func TestVerdictWithUnreachableNode(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -202,13 +201,13 @@ func TestVerdictWithUnreachableNode(t *testing.T) {
 	})
 }
 
-// A live member does not answer, so the verdict is inconclusive.
+// The verdict must be inconclusive if a live member doesn't respond.
 func TestVerdictWithSilentNode(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
 		all[2].track(t, false, "EARLIER")
 		l.settled(time.Second)
-		l.cut([]string{"larry"}, []string{"harry"}) // gary still reaches both, so none is listed as failed
+		l.cut([]string{"larry"}, []string{"harry"}) // gary still reaches both, so neither is marked as failed
 		all[2].track(t, false, "OTHER")
 		r := l.verdict(all[0])
 		if got := fmt.Sprint(r.Reached, r.Dead, r.Unreached); got != "[gary larry] [] [harry]" || r.Outcome != verdict.Inconclusive {
@@ -217,12 +216,11 @@ func TestVerdictWithSilentNode(t *testing.T) {
 	})
 }
 
-// A node records how far its copy of the log was when it answered a read. So a verdict can find an answer from an old
-// copy.
+// The history must record the log position at which each read was served, so that a verdict can detect stale reads.
 func TestHistoryHasReads(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
-		var stamps []uint64 // of a read, an entry, and another read
+		var stamps []uint64 // for a read, an entry and another read
 		add := func(n *testNode, isWanted func(*history.Record) bool) {
 			segments := n.History()
 			h, _ := history.Read(segments)

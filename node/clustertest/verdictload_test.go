@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// loadCars loads the vehicles plate(0) to plate(count-1) into a lot with as many spaces.
+// loadCars loads plate(0) through plate(count-1), and sets the lot to count spaces.
 func (l *lab) loadCars(n *testNode, count int) {
 	l.t.Helper()
 	var all []lot.Vehicle
@@ -22,8 +22,8 @@ func (l *lab) loadCars(n *testNode, count int) {
 	l.must(err)
 }
 
-// Loaded vehicles leave after the replicas have dropped their entries from the log, and users load them again. The
-// histories of the exits still say which vehicles these were.
+// The verdict must account for loaded vehicles that exit after their entries have dropped out of the log, and are then
+// loaded again. The exits' history records are what identifies them.
 func TestVerdictAfterLoad(t *testing.T) {
 	const cars = 30
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
@@ -32,7 +32,7 @@ func TestVerdictAfterLoad(t *testing.T) {
 				if how == "short log" {
 					l.configure = func(c *node.Config) { private.SizesOf(c).Log = 8 }
 				}
-				d := l.addDisks(ledger, 1) // so that the journals write snapshots
+				d := l.addDisks(ledger, 1) // tiny segments force snapshots
 				d.startAll("larry", "gary")
 				for range 2 {
 					l.loadCars(l.get("larry"), cars)
@@ -61,7 +61,7 @@ func TestVerdictAfterLoad(t *testing.T) {
 	}
 }
 
-// The node that judges lacks the loaded entries, because a partition keeps them away.
+// The verdict must count loaded vehicles even if a partition has kept them from the node that runs it.
 func TestVerdictOnLoadBehindPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -74,7 +74,7 @@ func TestVerdictOnLoadBehindPartition(t *testing.T) {
 	})
 }
 
-// Nobody injects this partition, so the verdict cannot know why the gates ran twice.
+// The verdict can't explain why gates ran on two nodes during a partition that wasn't injected, so it must be inconclusive.
 func TestVerdictAfterPulledCable(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -86,7 +86,8 @@ func TestVerdictAfterPulledCable(t *testing.T) {
 	})
 }
 
-// No gate runs while a group of living nodes has no majority. The nodes record this, and that they have one again.
+// No gate runs while live nodes have no quorum, and the verdict must not call that broken. Nodes also record regaining
+// the quorum, so the same excuse must not cover a later outage.
 func TestVerdictAfterTimeWithoutMajority(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -96,7 +97,7 @@ func TestVerdictAfterTimeWithoutMajority(t *testing.T) {
 		l.settled(time.Minute)
 		l.wantVerdict(l.verdict(all[0]), verdict.Inconclusive, map[string]string{"gates": "gap gates 1-4 ran on no node*cannot judge"})
 		time.Sleep(time.Minute)
-		for _, n := range all { // a bug: the nodes stop their gates, although the group works
+		for _, n := range all { // simulate a bug: stop the gates although there is a quorum
 			n.Controller.Hold()
 			defer n.Controller.Release()
 			for _, g := range n.RunsHere() {

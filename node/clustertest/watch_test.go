@@ -16,7 +16,7 @@ import (
 	"parking/node/lab/watch"
 )
 
-// A viewer reads the events of a node's live page.
+// A viewer collects the events that a node's live page would receive.
 type viewer struct {
 	close func()
 
@@ -24,7 +24,7 @@ type viewer struct {
 	events []watch.Event
 }
 
-// view opens the page of a hub. read is hub.Read or hub.ReadWithPast.
+// view connects a viewer to hub. read is hub.Read or hub.ReadWithPast.
 func view(t *testing.T, hub *watch.Hub, read func(ctx context.Context, after uint64) ([]watch.Line, error)) *viewer {
 	ctx, cancel := context.WithCancel(t.Context())
 	v := &viewer{close: cancel}
@@ -50,7 +50,7 @@ func view(t *testing.T, hub *watch.Hub, read func(ctx context.Context, after uin
 	return v
 }
 
-// await waits until the page has received an event for which is(event) is true.
+// await fails the test unless the viewer receives a matching event within 20 seconds.
 func (v *viewer) await(t *testing.T, what string, is func(*watch.Event) bool) {
 	t.Helper()
 	if !testkit.Poll(20*time.Second, func() bool {
@@ -62,7 +62,7 @@ func (v *viewer) await(t *testing.T, what string, is func(*watch.Event) bool) {
 	}
 }
 
-// A partition separates larry from the others. The pages of larry and gary both show what happens on each side.
+// During a partition, a live page on either side must show what happens on both.
 func TestPagesShowBothSidesOfPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -74,7 +74,7 @@ func TestPagesShowBothSidesOfPartition(t *testing.T) {
 		if _, err := l.get("gary").Partition(context.Background(), [][]string{{"larry"}}, "partition larry"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(10 * time.Second) // until each side counts the other as failed
+		time.Sleep(10 * time.Second) // let each side mark the other as failed
 		for _, name := range []string{"larry", "gary"} {
 			if _, err := l.get(name).TrackEntry(context.Background(), lot.Plate(name), 1); err != nil {
 				t.Fatal(err)
@@ -90,12 +90,11 @@ func TestPagesShowBothSidesOfPartition(t *testing.T) {
 			page.await(t, "lost message on the page of "+server, func(e *watch.Event) bool { return e.Kind == watch.KindLost && e.Node == "larry" && e.To == "gary" })
 			page.close()
 		}
-		time.Sleep(time.Minute) // until the nodes have closed the streams for the pages, which the lab checks
+		time.Sleep(time.Minute) // let the nodes close the pages' streams, or the lab reports a leak
 	})
 }
 
-// A page that somebody opens late also shows what happened before. It shows each event once, and the last event of the
-// past leads to the present state.
+// A page that is opened late must replay earlier events, each exactly once, and the replay must end in the current state.
 func TestLatePageShowsPast(t *testing.T) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		t.Run(ledger, func(t *testing.T) {
@@ -112,7 +111,7 @@ func TestLatePageShowsPast(t *testing.T) {
 				if _, err := l.get("gary").Partition(context.Background(), [][]string{{"harry"}}, "partition harry | gary larry"); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(10 * time.Second) // until each side counts the other as failed
+				time.Sleep(10 * time.Second) // let each side mark the other as failed
 				enter("gary", "B")
 				if _, _, _, err := l.get("gary").Heal(context.Background(), node.Selection{All: true}); err != nil {
 					t.Fatal(err)
@@ -130,13 +129,13 @@ func TestLatePageShowsPast(t *testing.T) {
 				page.await(t, "new change", func(e *watch.Event) bool { return isChange(e) && e.Made[0].Plate == "C" })
 				page.close()
 				page.checkPast(t)
-				time.Sleep(time.Minute) // until the nodes have closed the streams for the page, which the lab checks
+				time.Sleep(time.Minute) // let the nodes close the page's streams, or the lab reports a leak
 			})
 		})
 	}
 }
 
-// checkPast checks the events of TestLatePageShowsPast.
+// checkPast verifies the order and number of the events in TestLatePageShowsPast.
 func (v *viewer) checkPast(t *testing.T) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

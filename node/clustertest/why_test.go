@@ -13,8 +13,7 @@ import (
 	"parking/node"
 )
 
-// explain returns one line for each change of a plate: what was done on which replica, how the
-// change arrived, its present status, and the replicas that superseded it.
+// explain returns one line per change to p: its kind and origin, how it arrived, its fate, and which replicas superseded it.
 func (n *testNode) explain(t *testing.T, p lot.Plate) (lines []string) {
 	t.Helper()
 	a, err := n.Why(t.Context(), p)
@@ -41,7 +40,7 @@ func wantWhy(t *testing.T, n *testNode, p lot.Plate, want ...string) {
 	t.Helper()
 	got := n.explain(t, p)
 	for i := range got {
-		if i < len(want) && strings.Contains(want[i], " later ") { // after a heal, pull and gossip race
+		if i < len(want) && strings.Contains(want[i], " later ") { // "later" matches pull or gossip, which race after a heal
 			got[i] = strings.NewReplacer(" pull ", " later ", " event ", " later ").Replace(got[i])
 		}
 	}
@@ -78,7 +77,7 @@ func TestWhyReportsSource(t *testing.T) {
 
 func TestWhyReportsPull(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.disturbGossip(1, 0, 0) // all gossip is lost, so the change arrives by a pull
+		l.disturbGossip(1, 0, 0) // drop all gossip, so that the change must be pulled
 		all := l.cluster("larry", "gary")
 		all[0].track(t, false, "ABC")
 		l.settled(10 * time.Second)
@@ -88,18 +87,18 @@ func TestWhyReportsPull(t *testing.T) {
 
 func TestWhyReportsGateAnswer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.disturbGossip(1, 0, 0) // otherwise gossip might arrive before the answer
+		l.disturbGossip(1, 0, 0) // otherwise gossip might beat the reply
 		l.configure = func(c *node.Config) { c.Pull = time.Hour }
 		larry, gary := l.start("larry"), l.start("gary")
 		l.settled(3 * time.Second)
-		l.must(gary.Enter(t.Context(), 1, "GATE")) // which runs on larry
+		l.must(gary.Enter(t.Context(), 1, "GATE")) // gate 1 runs on larry
 		wantWhy(t, gary, "GATE", "enter larry answer live")
 		wantWhy(t, larry, "GATE", "enter larry served live")
 	})
 }
 
-// A joiner has received the full state instead of single changes. The command why shows how the
-// vehicles in the lot arrived, and says that older changes may be missing.
+// On a node that received the full state rather than individual changes, "why" must show how each parked vehicle
+// arrived, and say that older changes may be missing.
 func TestWhyAfterFullState(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")

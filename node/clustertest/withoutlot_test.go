@@ -34,11 +34,12 @@ func forEachLedger(t *testing.T, name string, f func(*testing.T, *lab)) {
 	}
 }
 
-// The nodes with the lot are stopped, and new ones start at the same time. They report that, and wait for as long as it lasts.
+// New nodes that start while the nodes holding the lot are suspended must report that, and must not become ready until
+// those nodes resume or exit.
 func TestSilentNeighbourMayHaveLot(t *testing.T) {
 	for ending, end := range map[string]func(*lab, *testNode){
 		"answers": func(_ *lab, n *testNode) { n.host.Freeze(false) },
-		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.host.Freeze(false) }, // even its port stays silent
+		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.host.Freeze(false) }, // its port doesn't even refuse connections
 	} {
 		forEachLedger(t, ending, func(t *testing.T, l *lab) {
 			old := l.cluster("ann", "ben")
@@ -73,7 +74,7 @@ func TestSilentNeighbourMayHaveLot(t *testing.T) {
 	}
 }
 
-// withMore is a directory that lists more neighbours last, for as long as they are alive.
+// withMore is a directory that appends extra neighbours for as long as they are alive.
 type withMore struct {
 	directory
 	more []node.Neighbour
@@ -91,7 +92,8 @@ func (d withMore) Neighbours() ([]node.Neighbour, error) {
 	return all, err
 }
 
-// A neighbour with another ledger cannot have the lot. One that doesn't publish its ledger counts until it answers.
+// An unresponsive neighbour with a different ledger can't have the lot, so it must not delay readiness. One that
+// doesn't publish its ledger must be waited for until it responds.
 func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	for name, published := range map[string]string{"published": node.RaftLedger, "unknown": ""} {
 		t.Run(name, labTest(func(t *testing.T, l *lab) {
@@ -108,7 +110,8 @@ func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	}
 }
 
-// What a node has on its disk doesn't excuse it from waiting, and neither does another node that has only its disk.
+// A node must wait for an unresponsive neighbour even if it has a lot on disk, or meets another node that has only its
+// disk to go on.
 func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		ann, disks := l.start("ann"), map[string]*disk.Memory{"ben": {}, "cay": {}}
@@ -131,7 +134,8 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	})
 }
 
-// cay, like a node of 0.4.0, doesn't wait for ann, and offers an empty lot. ben still replaces no saved one with it.
+// Like a 0.4.0 node, cay doesn't wait for ann, and offers an empty lot. After receiving it, ben must still consider
+// itself cut off, so that it doesn't overwrite a saved lot.
 func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("ann").host.Freeze(true)
@@ -145,7 +149,8 @@ func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	})
 }
 
-// A firewall that rejects connections to ann lets ann's own through. If they made ann a member, its port would prove it dead.
+// A firewall rejects connections to ann, but lets ann dial out. That must not make ann a member, or the rejected
+// connections would be taken as proof that it had died.
 func TestNeighbourThatOnlyCallsOut(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.start("ann")
@@ -160,7 +165,7 @@ func TestNeighbourThatOnlyCallsOut(t *testing.T) {
 	})
 }
 
-// rejecting is a network on which an address refuses connections.
+// rejecting is a transport on which dials to addr are refused.
 type rejecting struct {
 	member.Transport
 	addr string
@@ -173,7 +178,8 @@ func (r rejecting) DialAddressTimeout(a member.Address, timeout time.Duration) (
 	return r.Transport.DialAddressTimeout(a, timeout)
 }
 
-// A firewall may reject connections to a running neighbour, and the wait outlasts the view's memory of a silent member.
+// A refused connection may only mean a firewall, so a node must wait for as long as its neighbour is in the directory,
+// even after the view has forgotten it.
 func TestNeighbourThatRejectsConnections(t *testing.T) {
 	needsLongWithoutRace(t, "lets an hour pass")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -188,7 +194,8 @@ func TestNeighbourThatRejectsConnections(t *testing.T) {
 	})
 }
 
-// Under raft, two nodes that restart together behind a cut can neither finish meeting nor catch up. They report the cause.
+// Two Raft nodes that restart together behind a cut can neither finish joining nor catch up. Readiness must report the
+// cut, not those symptoms.
 func TestReadinessNamesLastingCause(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.cluster("ann", "ben", "cay")[0]
@@ -205,8 +212,8 @@ func TestReadinessNamesLastingCause(t *testing.T) {
 	})
 }
 
-// Two nodes restart without the lot, and only a kept fault tells them of a third, whose machine is gone. Each piece of
-// advice leads on, and the last one opens a new lot.
+// Two nodes restart without the lot, and know only from a kept fault about a third, whose machine is gone. Each piece
+// of advice must lead to the next, and the last to a new lot.
 func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")

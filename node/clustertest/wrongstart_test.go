@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// mistakes lists the wrong flags with which a node starts. Wrong values of --cluster and --ledger are not here, because
-// the directory refuses them: see TestDirectoryRefusesWrongStart.
+// mistakes holds ways to start a node with a wrong flag. It omits --cluster and --ledger, which the data directory
+// refuses; see TestDirectoryRefusesWrongStart.
 var mistakes = map[string]func(l *lab, name string) *testNode{
 	"no data": func(l *lab, name string) *testNode { return l.start(name, func(c *node.Config) { c.Data = nil }) },
 	"other data": func(l *lab, name string) *testNode {
@@ -23,8 +23,8 @@ var mistakes = map[string]func(l *lab, name string) *testNode{
 	"other name": func(l *lab, name string) *testNode { return l.start(name + "-2") },
 }
 
-// One, two or all nodes start with a wrong flag, and then with the right one. The user restarts them together or one
-// after the other, and the other nodes run meanwhile or start last. Each time, the vehicle is back in the end.
+// Restarting some or all nodes with a wrong flag, and then with the right one, must not lose the lot. The seed decides
+// whether they restart together or one at a time, and whether the others are down meanwhile.
 func TestCorrectedStartBringsLotBack(t *testing.T) {
 	counts := []int{1, 2, 3}
 	if testkit.Race || !testkit.Long {
@@ -79,7 +79,7 @@ func playWrongStart(d *disks, startWrong func(*lab, string) *testNode, count int
 	}
 }
 
-// newNodeError returns the error with which a node refuses its directory.
+// newNodeError returns the error from node.New for the given data directory, and fails the test if there is none.
 func (l *lab) newNodeError(name string, data disk.FS, change func(*node.Config)) error {
 	l.t.Helper()
 	host, err := l.net.Host("10.0.0.9", 7000)
@@ -95,7 +95,7 @@ func (l *lab) newNodeError(name string, data disk.FS, change func(*node.Config))
 	return err
 }
 
-// A directory refuses a wrong cluster or ledger, but only after a user has changed its lot.
+// A data directory must refuse a wrong --cluster or --ledger, but only once a user has changed its lot.
 func TestDirectoryRefusesWrongStart(t *testing.T) {
 	for flag, change := range map[string]func(*node.Config){
 		"--cluster parking": func(c *node.Config) { c.Cluster = "garage" },
@@ -123,7 +123,8 @@ func TestDirectoryRefusesWrongStart(t *testing.T) {
 	}
 }
 
-// A user copies the directory of a voter, and writes another name into its file format.
+// A copy of a voter's data directory must be refused under another name, even if the user edits the name in its
+// "format" file.
 func TestCopyOfVoterIsRefused(t *testing.T) {
 	for _, segmentSize := range []int{0, 100} { // without and with a snapshot
 		t.Run(fmt.Sprint(segmentSize), func(t *testing.T) {
@@ -131,7 +132,7 @@ func TestCopyOfVoterIsRefused(t *testing.T) {
 				d := l.addDisks(node.RaftLedger, segmentSize)
 				mustEnter(t, d.startAll("larry", "gary", "harry")[0], "ABC 123")
 				d.settled(time.Second)
-				for _, name := range []string{"mary", "harry"} { // a new node, and one that the journal knows
+				for _, name := range []string{"mary", "harry"} { // a new name, and one that the journal knows
 					copied := d.byName["gary"].AfterKill()
 					text, _ := copied.Read("format")
 					f, _ := copied.Open("format")
@@ -143,7 +144,8 @@ func TestCopyOfVoterIsRefused(t *testing.T) {
 	}
 }
 
-// larry has the only copy of the vehicle. The others have lost their directories, and have opened another lot.
+// Only larry still has the lot, because the others lost their data directories and bootstrapped a new one. That lot
+// must give way to larry's if it is unchanged. Otherwise larry must exit and explain how to keep its own.
 func TestOnlyCopyMeetsAnotherLot(t *testing.T) {
 	for _, isChanged := range []bool{false, true} {
 		t.Run(fmt.Sprint("changed=", isChanged), func(t *testing.T) {
