@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A livenessCheck asks every part, again and again. If a part is stuck, the error names it. The other callers wait for
-// the same answer, so none of them is stuck longer than its context allows.
+// Every round of the liveness check must probe each part, and the error must name a part that is stuck. Concurrent
+// callers share a round, but each must return when its own context expires.
 func TestAliveNamesStuckPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var check livenessCheck

@@ -18,13 +18,13 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// These tests count the allocations on the hot paths of whole nodes, with a history and a subscriber as in the program. Each
-// limit lets one more allocation for each change fail the test; for Raft, one more on each node.
+// These tests count allocations on the hot paths of whole nodes, with a history and a subscriber attached as in the real
+// program. The limits are set so that one extra allocation per change fails the test (under Raft, one extra on every node).
 
-// batch is the number of changes that travel together under load.
+// batch is how many changes are sent together under load.
 const batch = 256
 
-// inNodes calls f with nodes that have joined each other.
+// inNodes runs f against a simulated cluster of count ready nodes.
 func inNodes(t *testing.T, ledger string, count int, f func(*testing.T, []*node.Node)) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		var nodes []*node.Node
@@ -52,7 +52,8 @@ func inNodes(t *testing.T, ledger string, count int, f func(*testing.T, []*node.
 	})
 }
 
-// batches returns a function that returns size new entries at each call of testkit.CheckAllocs, and allocates nothing.
+// batches preallocates size entries for each run of testkit.CheckAllocs, so that next can return a fresh batch without
+// allocating.
 func batches(size int) (next func() []lot.Movement) {
 	var all []lot.Movement
 	for i := range size * testkit.AllocRuns {
@@ -111,11 +112,11 @@ func enter(d *crdt.Document, moves []lot.Movement) []crdt.Mutation {
 	return ms
 }
 
-// The count covers both ends of the pull, and the connection between them.
+// The count includes both ends of the pull and the connection between them.
 func TestAllocationsOfPull(t *testing.T) {
 	const size = 8 * batch
 	inNodes(t, node.Ledger, 2, func(t *testing.T, nodes []*node.Node) {
-		replica.Connect(nodes[0].Replica, nil) // so it pushes nothing
+		replica.Connect(nodes[0].Replica, nil) // disable pushes
 		next := batches(size)
 		testkit.CheckAllocs(t, 0.9, size, func() {
 			nodes[0].Replica.Update(func(d *crdt.Document) []crdt.Mutation { return enter(d, next()) })

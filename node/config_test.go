@@ -51,7 +51,7 @@ func shortCoreConfig() core.Config {
 	return cfg
 }
 
-// wantFields checks that err is one line that names exactly the given fields, in any order.
+// wantFields fails the test unless err is a single line naming exactly the fields in want, which must be sorted.
 func wantFields(t *testing.T, err error, want string) {
 	t.Helper()
 	var got []string
@@ -158,7 +158,7 @@ func TestInvalidConfigClosesNetworkAndSparesData(t *testing.T) {
 	}
 }
 
-// The incarnation is part of every change ID, so two lives of a node may share it only if the caller asks for a replay.
+// The incarnation is part of every change ID, so two runs of a node must not share one unless the caller asks for a replay.
 func TestIncarnationRepeatsOnlyWithSeed(t *testing.T) {
 	for name, incarnation := range map[string]func(*rand.Rand) (uint64, error){
 		"node": func(r *rand.Rand) (uint64, error) {

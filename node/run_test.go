@@ -58,7 +58,7 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 				stop, result := c.Launch(larry)
 				c.AwaitReady(larry)
 				time.Sleep(time.Minute) // virtual time; lets the startup syncs finish
-				// A record that arrives while the node leaves is left for the journal's very last sync.
+				// A change recorded while the node is leaving isn't flushed until the journal's final sync.
 				larry.Events().End.Attach(func(event.End) {
 					isSlow.Store(true)
 					larry.Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
@@ -82,7 +82,7 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 	}
 }
 
-// Err must be set by the time that a subscriber sees the end of its events, which comes before Done.
+// Err must already be set when a subscription ends, which happens before Done is closed.
 func TestFailedStartEndsEventsAndClosesDone(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
