@@ -2,7 +2,7 @@ package cookie
 
 import "testing"
 
-// Only programs outside this module use ParseIdentity under this name.
+// Nothing in this module calls ParseIdentity through this package, but outside programs may.
 func TestParseIdentity(t *testing.T) {
 	want := Identity{Cluster: "parking", Name: "larry", Incarnation: 7}
 	if got, err := ParseIdentity(want.String()); got != want || err != nil {

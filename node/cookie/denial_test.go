@@ -29,7 +29,7 @@ func TestAdviceForAnotherUsersFile(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	check("name another file with --cookie-file") // the user owns no directory on the way
+	check("name another file with --cookie-file") // the user owns no directory in the path
 	testkit.GiveAway(t, home, user, 0)
 	check(fmt.Sprintf("sudo chown %d %s %s", user, path, dir))
 	if err := os.WriteFile(path, nil, 0o600); err != nil {

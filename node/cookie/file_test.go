@@ -103,7 +103,7 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// Processes that call Load at the same time all get the same cookie.
+// Processes that race to create the cookie file must all get the same cookie.
 func TestLoadInManyProcesses(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cookie")
 	gate, open, err := os.Pipe()
@@ -124,7 +124,7 @@ func TestLoadInManyProcesses(t *testing.T) {
 		processes, outputs = append(processes, c), append(outputs, out)
 	}
 	gate.Close()
-	open.Close() // the processes begin to load
+	open.Close() // release all the processes together
 	makers := 0
 	var first string
 	for i, c := range processes {
@@ -150,7 +150,7 @@ func TestLoadInManyProcesses(t *testing.T) {
 	}
 }
 
-// Load accepts the file of another user if only its group can read it, because containers mount secrets in this way.
+// Load must accept another user's file that is group-readable, because that is how containers mount secrets.
 func TestLoadFileOfAnotherUser(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cookie")
 	if err := errors.Join(os.WriteFile(path, []byte("limozeen\n"), 0o600), os.Chmod(path, 0o440)); err != nil {

@@ -10,7 +10,7 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// If the disk is full, Load makes no file, and Replace keeps the former cookie.
+// On a full disk, Load must leave no file behind and Replace must keep the old cookie.
 func TestCookieOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "cookie", func(path string) error {
 		former, made, err := Load(path)
@@ -21,7 +21,7 @@ func TestCookieOnFullDisk(t *testing.T) {
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
 }
 
-// A network disk may report that it is full only when a program syncs the file. Then Load leaves no file either.
+// A network file system may not report that it is full until fsync. Load must still leave no file behind.
 func TestNewCookieWithoutSync(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		d.Fail(fulldisk.Sync)
@@ -35,9 +35,9 @@ func TestNewCookieWithoutSync(t *testing.T) {
 	})
 }
 
-// If a mounted cookie file takes only a part of the new cookie, it gets the former one back.
+// If an in-place overwrite, as used for mounted files, fails partway, the old cookie must be restored.
 func TestOverwriteRestoresCookie(t *testing.T) {
-	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) { // in a process of its own, because the limit counts for all files
+	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) { // in a child process, because RLIMIT_FSIZE applies to every file
 		path := d.Dir + "/cookie"
 		if err := os.WriteFile(path, []byte("former cookie\n"), 0o600); err != nil {
 			t.Fatal(err)

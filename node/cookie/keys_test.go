@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// secretKeys returns the keys of a secret that consists of one byte repeated.
+// secretKeys returns the keys for a secret in which every byte is fill.
 func secretKeys(t testing.TB, fill byte) *Keys {
 	t.Helper()
 	k, err := FromSecret(bytes.Repeat([]byte{fill}, SecretSize))
@@ -18,8 +18,7 @@ func secretKeys(t testing.TB, fill byte) *Keys {
 	return k
 }
 
-// Nodes of all versions must derive the same keys from a cookie. If this test fails, old nodes cannot join
-// new ones.
+// Every version must derive the same keys from a cookie, or old and new nodes can't join each other.
 func TestDeriveNeverChanges(t *testing.T) {
 	k, err := Derive("limozeen")
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Tests start this binary again to load or to replace a cookie file in another process. Before the process
-// loads a file, it waits until its standard input is closed.
+// TestMain lets tests re-execute the binary to load or replace a cookie file in a child process. A loading child first
+// waits for EOF on stdin, so that several can be released together.
 func TestMain(m *testing.M) {
 	if path := os.Getenv("COOKIE_TEST_LOAD"); path != "" {
 		io.Copy(io.Discard, os.Stdin)

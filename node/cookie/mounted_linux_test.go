@@ -9,8 +9,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// In a container, the cookie file itself may be a mount point. Replace cannot put a new file there, so it
-// overwrites the content of the mounted file.
+// In a container the cookie file may itself be a mount point. Replace can't rename over that, so it must overwrite the
+// file in place.
 func TestReplaceAMountedFile(t *testing.T) {
 	source, path := cookieIn(t, "old"), cookieIn(t, "old")
 	alone := &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS}

@@ -73,7 +73,7 @@ func TestReplaceRefuses(t *testing.T) {
 	}
 }
 
-// The new file belongs to this user, so its mode is 0600, whatever the mode of the old file was.
+// If the user owns the file, its replacement must have mode 0600 regardless of the old mode and the umask.
 func TestReplaceSetsTheMode(t *testing.T) {
 	for _, mode := range []os.FileMode{0o400, 0o600, 0o700} {
 		path := cookieIn(t, "old")
@@ -92,8 +92,8 @@ func TestReplaceSetsTheMode(t *testing.T) {
 	}
 }
 
-// If root replaces the cookie file of another user, the new file still belongs to that user, whose nodes need
-// it.
+// When root replaces another user's cookie file, it must preserve the owner and mode so that the user's nodes can still
+// read it.
 func TestReplaceAnotherUsersFile(t *testing.T) {
 	for _, mode := range []os.FileMode{0o600, 0o440} {
 		path := cookieIn(t, "old")
@@ -114,7 +114,7 @@ func TestReplaceAnotherUsersFile(t *testing.T) {
 	}
 }
 
-// In a sticky directory, such as /tmp, only root can replace the file of another user.
+// In a sticky directory such as /tmp, only root can replace another user's file.
 func TestStickyDirectory(t *testing.T) {
 	path := cookieIn(t, "old")
 	me, other := os.Getuid(), os.Getuid()+1
@@ -129,7 +129,7 @@ func TestStickyDirectory(t *testing.T) {
 	}
 }
 
-// Read returns the cookie that Replace has written, even if the cookie itself ends with newlines.
+// A cookie must survive a round trip through Replace and Read even if it ends in newlines.
 func TestReplaceKeepsLineEnds(t *testing.T) {
 	for _, next := range []string{"new", "new\n", "new\n\n", "new\n\n\n", "new\r\n\r\n", "new\r\r", "new\n\r", " new "} {
 		path := cookieIn(t, "old")
@@ -145,7 +145,6 @@ func TestReplaceKeepsLineEnds(t *testing.T) {
 	}
 }
 
-// Replace accepts a file that ends with an empty line.
 func TestReplaceAFileWithAnEmptyLine(t *testing.T) {
 	path := cookieIn(t, "old\n")
 	had, err := Read(path)
@@ -160,7 +159,6 @@ func TestReplaceAFileWithAnEmptyLine(t *testing.T) {
 	}
 }
 
-// overwrite replaces the content of a file by a shorter or longer text.
 func TestOverwrite(t *testing.T) {
 	for _, next := range []string{"brand new\n", "x\n"} {
 		path := cookieIn(t, "former")
@@ -173,7 +171,8 @@ func TestOverwrite(t *testing.T) {
 	}
 }
 
-// Several nodes of a host replace the same file at once. A reader gets the old or the new cookie.
+// Nodes on one host may replace the same file concurrently. All must succeed, and readers must see either the old
+// cookie or the new one.
 func TestReplaceTogether(t *testing.T) {
 	path := cookieIn(t, "old")
 	var wg sync.WaitGroup

@@ -21,7 +21,6 @@ import (
 	"parking/node/member"
 )
 
-// A faultyStore is a CookieStore whose methods can fail.
 type faultyStore struct {
 	text                       string
 	checkErr, keepErr, loadErr error
@@ -39,8 +38,8 @@ func (s *faultyStore) Keep(text string) error {
 
 func (s *faultyStore) Load() (string, error) { return s.text, s.loadErr }
 
-// Each node in turn rotates the cookie, again and again. In between, some rotations fail, and change nothing. No
-// rotation waits for an earlier one.
+// Back-to-back rotations from different nodes must succeed without waiting for the previous one, and the failed
+// attempts in between must change nothing.
 func TestRotateAgainAndAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, deaf := startControllers(t, "gary", "larry", "moe")
@@ -78,7 +77,7 @@ func TestRotateAgainAndAgain(t *testing.T) {
 	})
 }
 
-// Deriving is slow on purpose. A node that repeated it for each step could miss the time limit of a step on a busy machine.
+// Key derivation is deliberately slow, so a node that repeated it at every step could time out on a busy machine.
 func TestEachNodeDerivesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary", "larry", "moe")
@@ -104,7 +103,7 @@ func TestEachNodeDerivesOnce(t *testing.T) {
 	})
 }
 
-// The result says for each node whether it uses the new cookie, and whether its next start will do so.
+// The result must say, for each node, whether it switched to the new cookie and whether it saved it for its next start.
 func TestResultOfEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, deaf := startControllers(t, "gary", "larry", "moe")
@@ -114,7 +113,7 @@ func TestResultOfEachNode(t *testing.T) {
 			cluster.Member{Member: member.Member{Name: "oscar", Status: member.Left}})
 		by := nodes[1]
 		by.cfg.Members = func() []cluster.Member { return members }
-		nodes[2].cfg.Changed = func(bool) { *deaf["moe"] = true } // after moe has staged the cookie, messages to it get lost
+		nodes[2].cfg.Changed = func(bool) { *deaf["moe"] = true } // moe becomes unreachable after staging
 		r, err := by.RotateCookie(t.Context(), "new")
 		if err != nil {
 			t.Fatal(err)
@@ -131,7 +130,7 @@ func TestResultOfEachNode(t *testing.T) {
 	})
 }
 
-// A random cookie would be lost if no node could keep it. So the rotation ends before it changes anything.
+// A random cookie would be lost if no node could save it, so the rotation must fail before changing anything.
 func TestRandomCookieNeedsStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry")
@@ -163,7 +162,8 @@ func TestRandomCookieNeedsStore(t *testing.T) {
 	})
 }
 
-// A user gives one node a cookie, or makes it read its store. Each refusal says what to do, and changes nothing.
+// AcceptCookie takes a cookie from the user or, given none, from the node's store. A refusal must give its reason and
+// change nothing.
 func TestEachResultOfAcceptCookie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")
@@ -210,9 +210,9 @@ func TestEachResultOfAcceptCookie(t *testing.T) {
 	})
 }
 
-// If a node does not stage the cookie, the user learns which node it is and what to do.
+// If a node fails to stage the cookie, the error must say which node and why.
 func TestEachRefusalOfRotation(t *testing.T) {
-	code := func(c connect.Code) error { // as it arrives from another node
+	code := func(c connect.Code) error { // as if received from another node
 		return connect.NewWireError(c, errors.New("reason"))
 	}
 	for name, c := range map[string]struct {
@@ -244,7 +244,7 @@ func TestEachRefusalOfRotation(t *testing.T) {
 	}
 }
 
-// A newer version may order a step that this one does not know.
+// A step from a newer version must be refused without changing the cookie.
 func TestUnknownStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")
@@ -256,7 +256,7 @@ func TestUnknownStep(t *testing.T) {
 	})
 }
 
-// From the first step of a rotation until its end or its timeout, a node knows who coordinates it.
+// A node must report the rotation's coordinator from the first step until the rotation times out.
 func TestCoordinatorIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary", "moe")
@@ -282,7 +282,7 @@ func TestCoordinatorIsKnown(t *testing.T) {
 	})
 }
 
-// When a user of another node rotates the cookie, each node says so, and whether it has kept the new cookie.
+// A node must announce a rotation started elsewhere, and say whether it saved the new cookie.
 func TestRotationIsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")

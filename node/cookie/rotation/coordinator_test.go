@@ -24,13 +24,13 @@ import (
 	"parking/node/member"
 )
 
-// quickKeys returns the keys of a cookie, and is much faster than cookie.Derive.
+// quickKeys is a fast stand-in for cookie.Derive.
 func quickKeys(text string) (*cookie.Keys, error) {
 	secret := sha256.Sum256([]byte(text))
 	return cookie.FromSecret(secret[:])
 }
 
-// A fakeStore is a CookieStore in memory.
+// A fakeStore is an in-memory CookieStore.
 type fakeStore struct {
 	noStore
 	text string
@@ -39,7 +39,7 @@ type fakeStore struct {
 func (*fakeStore) Check(string) error       { return nil }
 func (m *fakeStore) Keep(text string) error { m.text = text; return nil }
 
-// A fakeClient calls a controller in the same process. While deaf is true its calls get lost.
+// A fakeClient calls a controller in the same process. Calls fail while *deaf is true.
 type fakeClient struct {
 	wireconnect.PeerClient
 	to   *Controller
@@ -53,8 +53,8 @@ func (c fakeClient) Cookie(ctx context.Context, req *connect.Request[wire.Cookie
 	return Server{Rotations: c.to}.Cookie(ctx, req)
 }
 
-// startControllers starts the controllers of a cluster with the cookie "old". While deaf[name] is true, the
-// named node receives no calls.
+// startControllers starts a cluster of controllers that share the cookie "old". Setting *deaf[name] makes that node
+// unreachable.
 func startControllers(t *testing.T, names ...string) (nodes []*Controller, stores []*fakeStore, deaf map[string]*bool) {
 	members := make([]cluster.Member, len(names))
 	clients := make(map[string]fakeClient)
@@ -86,7 +86,7 @@ func startControllers(t *testing.T, names ...string) (nodes []*Controller, store
 	return nodes, stores, deaf
 }
 
-// checkCookie checks that all nodes accept the cookie with this text, and no other cookie.
+// checkCookie fails the test unless every node accepts this cookie and no other.
 func checkCookie(t *testing.T, nodes []*Controller, text string) {
 	t.Helper()
 	keys, err := quickKeys(text)
@@ -158,7 +158,7 @@ func TestOneOfSeveralRotationsWins(t *testing.T) {
 	})
 }
 
-// A user changes the cookie of one node alone. After that, the node still takes part in rotations.
+// A node whose cookie was changed with AcceptCookie must still take part in later rotations.
 func TestAcceptCookie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry")

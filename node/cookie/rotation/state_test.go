@@ -12,10 +12,9 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// begin is the time at which each test of the state machine starts.
+// begin is the fake clock's starting time.
 var begin = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// testKeys has the keys of the cookies "a", "b" and "c".
 var testKeys = func() map[string]*cookie.Keys {
 	all := make(map[string]*cookie.Keys)
 	for _, text := range []string{"a", "b", "c"} {
@@ -24,7 +23,6 @@ var testKeys = func() map[string]*cookie.Keys {
 	return all
 }()
 
-// newInput returns an input with a cookie.
 func newInput(k inputKind, rotation uint64, coordinator, text string) input {
 	in := input{kind: k, rotation: rotation, coordinator: coordinator, text: text, keys: testKeys[text]}
 	if in.keys != nil {
@@ -33,16 +31,15 @@ func newInput(k inputKind, rotation uint64, coordinator, text string) input {
 	return in
 }
 
-// stepInput returns a step of rotation 1, which larry coordinates.
+// stepInput returns a step of rotation 1, coordinated by larry.
 func stepInput(k inputKind, text string) input { return newInput(k, 1, "larry", text) }
 
-// A fakeNode is a node without a network.
 type fakeNode struct {
 	state
 	ring *cookie.Ring
 }
 
-// newFakeNode returns a node with the cookie "a".
+// newFakeNode returns a node whose cookie is "a".
 func newFakeNode(t *testing.T) *fakeNode {
 	t.Helper()
 	ring, err := cookie.NewRing(testKeys["a"], cookie.Identity{Cluster: "parking", Name: "larry"}, cryptorand.Reader)
@@ -52,7 +49,7 @@ func newFakeNode(t *testing.T) *fakeNode {
 	return &fakeNode{ring: ring}
 }
 
-// accepted returns the texts of the accepted cookies, the one in use first.
+// accepted returns the accepted cookies, primary first.
 func (n *fakeNode) accepted() (all []string) {
 	for _, fingerprint := range n.ring.Fingerprints() {
 		for text, keys := range testKeys {
@@ -64,7 +61,7 @@ func (n *fakeNode) accepted() (all []string) {
 	return all
 }
 
-// String returns the current cookie, and the second accepted cookie in brackets.
+// String returns the primary cookie, followed by any secondary in parentheses.
 func (n *fakeNode) String() string {
 	all := n.accepted()
 	second, isStaged := n.ring.Beside()
@@ -77,7 +74,6 @@ func (n *fakeNode) String() string {
 	return all[0] + " (former " + all[1] + ")"
 }
 
-// String lists the effects, separated by commas.
 func (e effects) String() string {
 	var all []string
 	if e.ringChanged {
@@ -95,14 +91,14 @@ func (e effects) String() string {
 	return strings.Join(all, ", ")
 }
 
-// Each test starts with the current cookie "a" and takes its steps one after another.
+// Each case feeds its inputs in order to a node that starts with the cookie "a".
 func TestSteps(t *testing.T) {
 	type step struct {
-		after   time.Duration // the time since the last step
+		after   time.Duration // time since the previous step
 		in      input
-		state   string // the expected next state
-		effects string // the expected effects
-		refusal string // a part of the expected error
+		state   string // expected state after the step
+		effects string
+		refusal string // substring of the expected error
 	}
 	for name, steps := range map[string][]step{
 		"a rotation": {
@@ -197,9 +193,8 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// Two nodes rotate the cookie at the same time. Their messages get lost, and arrive late or twice. At any
-// moment any two nodes must have a cookie in common. In the end all nodes must accept the same single
-// cookie.
+// Two concurrent rotations, with lost and duplicated messages, must never leave a pair of nodes without a shared
+// cookie. All nodes must eventually converge on a single one.
 func TestTwoNodesAlwaysHaveACookieInCommon(t *testing.T) {
 	seeds := uint64(2000)
 	if !testkit.Long {
@@ -236,7 +231,7 @@ func TestTwoNodesAlwaysHaveACookieInCommon(t *testing.T) {
 	}
 }
 
-// A fakeCluster is a cluster of four state machines without a network.
+// A fakeCluster simulates four nodes' state machines, with no network.
 type fakeCluster struct {
 	t     *testing.T
 	seed  uint64
@@ -245,7 +240,7 @@ type fakeCluster struct {
 	nodes []*fakeNode
 }
 
-// step passes an input to a node. Then it checks that any two nodes have an accepted cookie in common.
+// step applies an input to a node, and fails the test unless every pair of nodes still shares a cookie.
 func (c *fakeCluster) step(node int, in input) error {
 	n := c.nodes[node]
 	next, _, err := n.step(c.now, n.ring, in)
@@ -260,7 +255,7 @@ func (c *fakeCluster) step(node int, in input) error {
 	return err
 }
 
-// connect opens a connection from one node to another. It uses the dialler's first cookie that both accept.
+// connect simulates a handshake, which uses the first of the dialler's cookies that the other node accepts.
 func (c *fakeCluster) connect(dialler, other int) {
 	for _, cookie := range c.nodes[dialler].accepted() {
 		if slices.Contains(c.nodes[other].accepted(), cookie) {
@@ -271,17 +266,16 @@ func (c *fakeCluster) connect(dialler, other int) {
 	}
 }
 
-// A fakeCoordinator coordinates one rotation.
 type fakeCoordinator struct {
 	rotation uint64
 	next     string
 	former   string
-	step     inputKind // the current step, or tick before the first one
-	pending  []int     // the nodes that have not received the current step yet
-	failed   bool      // a node has not staged the cookie
+	step     inputKind // current step, or tick before the first
+	pending  []int     // nodes yet to be sent the current step
+	failed   bool      // some node didn't confirm staging
 }
 
-// sendNextOrder sends the next order of a coordinator to one node. It returns false if the rotation has ended.
+// sendNextOrder sends p's current step to one more node. It returns false once the rotation is over.
 func (c *fakeCluster) sendNextOrder(p *fakeCoordinator) bool {
 	if len(p.pending) == 0 {
 		switch {
@@ -305,7 +299,7 @@ func (c *fakeCluster) sendNextOrder(p *fakeCoordinator) bool {
 		in = newInput(drop, p.rotation, "larry", p.former)
 	}
 	lost := c.rand.IntN(5) == 0
-	if !lost || c.rand.IntN(2) == 0 { // if only the reply is lost, the node still takes the step
+	if !lost || c.rand.IntN(2) == 0 { // sometimes only the reply is lost, so the step still applies
 		lost = c.step(node, in) != nil || lost
 	}
 	p.failed = p.failed || p.step == stage && lost
