@@ -8,7 +8,7 @@ import (
 	"parking/node/member"
 )
 
-// parseMembers reads a list such as "a b- c'", in which b has failed, and c has restarted.
+// parseMembers parses a list such as "a b- c'", in which b has failed and c has restarted.
 func parseMembers(list string) (all []cluster.Member) {
 	for word := range strings.FieldsSeq(list) {
 		m := member.Member{Name: word[:1], Incarnation: uint64(strings.Count(word, "'")), Status: member.Alive}

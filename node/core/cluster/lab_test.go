@@ -27,8 +27,8 @@ import (
 	"parking/node/member"
 )
 
-// A lab has the links of a node called larry, and other nodes on a simulated network. The test decides which members
-// larry sees, and what the other nodes answer.
+// A lab runs larry's Links against fake peers on a simulated network. The test controls which members larry sees and
+// how the peers respond.
 type lab struct {
 	*Links
 	t       *testing.T
@@ -38,21 +38,21 @@ type lab struct {
 	ctx     context.Context
 }
 
-// A process is a fake node. It answers the calls that Links makes.
+// A process is a fake peer that serves the RPCs Links makes.
 type process struct {
 	wireconnect.UnimplementedPeerHandler
 	host *simnet.Host
-	stop func() // stops serving and waits until that has happened
+	stop func() // stops the server and waits for it to exit
 
 	mu       sync.Mutex
-	streams  int           // open streams that watch this process
-	opened   int           // all streams so far
-	conflict string        // if it is not "", Hold refuses each caller with this message
-	digests  int           // calls of Digest
+	streams  int           // watch streams currently open
+	opened   int           // watch streams ever opened
+	conflict string        // if set, Hold fails with this message
+	digests  int           // Digest calls received
 	delay    time.Duration // how long Digest takes
 }
 
-// set changes or reads the fields of a process.
+// set runs f with p.mu held.
 func (p *process) set(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,14 +85,13 @@ func (p *process) Digest(ctx context.Context, _ *connect.Request[wire.DigestRequ
 	return connect.NewResponse(&wire.DigestReply{}), nil
 }
 
-// A dialer opens streams on a simulated network.
 type dialer struct{ *simnet.Host }
 
 func (d dialer) Dial(addr, name string, timeout time.Duration) (net.Conn, error) {
 	return d.DialAddressTimeout(member.Address{Addr: addr, Name: name}, timeout)
 }
 
-// inLab runs f in virtual time. larry sees only itself at first.
+// inLab runs f in virtual time. Initially larry sees only itself.
 func inLab(t *testing.T, f func(l *lab)) {
 	synctest.Test(t, func(t *testing.T) {
 		keys, err := credential.FromSecret([]byte(strings.Repeat("k", credential.SecretSize)))
@@ -116,7 +115,7 @@ func inLab(t *testing.T, f func(l *lab)) {
 		f(l)
 		cancel()
 		l.Close()
-		time.Sleep(time.Minute) // idle connections end in this time
+		time.Sleep(time.Minute) // let idle connections time out
 	})
 }
 
@@ -128,7 +127,7 @@ func (l *lab) certify(name string, incarnation uint64) peer.Credentials {
 	return c
 }
 
-// start starts a process. at is the last number of its address.
+// start starts a fake peer at 10.0.0.<at>.
 func (l *lab) start(name string, incarnation, at uint64) *process {
 	l.t.Helper()
 	host, err := l.network.Host(fmt.Sprintf("10.0.0.%d", at), 7000)
@@ -150,7 +149,7 @@ func (l *lab) start(name string, incarnation, at uint64) *process {
 	return p
 }
 
-// sees changes the members that Serf lists, and waits until all links have reacted.
+// sees makes Serf list larry and the given members, and waits for the links to react.
 func (l *lab) sees(members ...string) {
 	all := append([]string{"larry.1 alive"}, members...)
 	slices.Sort(all)

@@ -15,8 +15,8 @@ import (
 	"parking/node/member"
 )
 
-// larry has a link to each live member. A member that dies, has left, restarts or moves loses its link, however often
-// that happens. Calls to a member that has left get time for their answers.
+// Every live member must have a link, which must be closed whenever the member fails, leaves, restarts or changes
+// address. After a leave, in-flight calls must get time to finish.
 func TestLinksFollowMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.start("gary", 2, 2)
@@ -26,7 +26,7 @@ func TestLinksFollowMembers(t *testing.T) {
 		var gary *Link
 		for i, c := range []struct {
 			members string
-			isNew   bool // gary has another link than before
+			isNew   bool // gary's link differs from the previous step's
 			links   int
 		}{
 			{"gary.2 alive", true, 1}, {"gary.2 alive, moe.3 alive", false, 2}, {"gary.2 failed", true, 0},
@@ -37,7 +37,7 @@ func TestLinksFollowMembers(t *testing.T) {
 			if c.members != "" {
 				members = strings.Split(c.members, ", ")
 			}
-			time.Sleep(keepAliveTimeout) // a new member can't be declared dead before that
+			time.Sleep(keepAliveTimeout) // until then, a new member can't be declared dead
 			l.sees(members...)
 			k, linked := l.Link("gary")
 			client, called := l.Client("gary")
@@ -85,7 +85,7 @@ func TestLinksFollowMembers(t *testing.T) {
 	})
 }
 
-// A process that dies is failed at once, each time. A process that only loses its connections is not.
+// A process that dies must be marked failed immediately, but one whose streams are merely reopened must not.
 func TestBrokenStreams(t *testing.T) {
 	inLab(t, func(l *lab) {
 		for id := uint64(2); id < 5; id++ {
@@ -114,7 +114,7 @@ func TestBrokenStreams(t *testing.T) {
 	})
 }
 
-// After Renew, a running call continues on the old link for some seconds. Then the old link closes.
+// After Renew, an in-flight call must get up to drainTimeout to finish on the old link, which must then close.
 func TestCallsDuringRenew(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 2, 2)
@@ -143,7 +143,7 @@ func TestCallsDuringRenew(t *testing.T) {
 	})
 }
 
-// If a new process answers at the address of a member, the member's former process has died.
+// If a different incarnation answers at a member's address, the listed process must be marked failed.
 func TestNewProcessAtAddress(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 7, 2)
@@ -156,7 +156,8 @@ func TestNewProcessAtAddress(t *testing.T) {
 	})
 }
 
-// If another process has taken over larry's name, larry learns where that process is, if the address makes sense.
+// When a peer says that another process has taken larry's name, the error must give that process's address, but only if
+// it is well formed.
 func TestConflict(t *testing.T) {
 	for message, want := range map[string]string{
 		"10.0.0.7:7000": "gary knows another node called larry, at 10.0.0.7:7000,",
@@ -166,7 +167,7 @@ func TestConflict(t *testing.T) {
 			gary := l.start("gary", 2, 2)
 			gary.conflict = message
 			l.sees("gary.2 alive")
-			l.sleep(time.Second) // gary refuses several streams, and larry reports the first refusal
+			l.sleep(time.Second) // long enough for several refusals; only the first is reported
 			select {
 			case err := <-l.Conflict():
 				if !strings.Contains(err.Error(), want) {
@@ -180,8 +181,8 @@ func TestConflict(t *testing.T) {
 	}
 }
 
-// In a cluster of up to MaxWatchAll nodes, each node watches all others. In a larger one, each node is watched by
-// the same number of nodes.
+// With up to MaxWatchAll nodes, each must watch all the others. In a larger cluster, each must have exactly
+// watchersPerNode watchers.
 func TestEachNodeIsWatched(t *testing.T) {
 	for _, size := range []int{1, 2, MaxWatchAll - 1, MaxWatchAll, MaxWatchAll + 1, 100} {
 		var names []string
@@ -209,11 +210,11 @@ func TestEachNodeIsWatched(t *testing.T) {
 	}
 }
 
-// In a large cluster, larry sends two reports of each death that it notices. In a small cluster, larry sends no
-// reports. When the cluster grows or shrinks, larry changes the nodes that it watches.
+// A node must report each death it detects twice in a large cluster, and not at all in a small one. The set of nodes it
+// watches must follow the cluster's size.
 func TestDeathsInLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
-		many := func(n int, more ...string) (all []string) { // nodes that larry does not watch, because their names come first
+		many := func(n int, more ...string) (all []string) { // filler nodes, unwatched because they sort before larry
 			for i := range n {
 				all = append(all, fmt.Sprintf("a%03d.%d alive", i, 100+i))
 			}
@@ -238,7 +239,7 @@ func TestDeathsInLargeCluster(t *testing.T) {
 		if got := fmt.Sprint(l.agent.reports()); got != "[{moe 2} {moe 2}]" {
 			t.Errorf("in all, larry reported the deaths %s", got)
 		}
-		l.sees(many(MaxWatchAll-4, four[1:]...)...) // larry has one node less than MaxWatchAll beside itself
+		l.sees(many(MaxWatchAll-4, four[1:]...)...) // exactly MaxWatchAll nodes, counting larry
 		nora.stop()
 		l.sleep(time.Second)
 		if m, _ := l.view.Find("nora"); m.Status != member.Failed || len(l.agent.reports()) != 2 {
@@ -247,8 +248,7 @@ func TestDeathsInLargeCluster(t *testing.T) {
 	})
 }
 
-// Another node reports deaths. larry believes a report only if it names the present process, and if its address
-// refuses connections from larry too.
+// A reported death must be believed only if it names the current incarnation and that process refuses our connections too.
 func TestReportedDeaths(t *testing.T) {
 	inLab(t, func(l *lab) {
 		ctx, cancel := context.WithCancel(l.ctx)
@@ -258,10 +258,10 @@ func TestReportedDeaths(t *testing.T) {
 		l.start("moe", 3, 3)
 		l.sees("gary.2 alive", "moe.3 alive")
 		k, _ := l.Link("gary")
-		k.unwatch() // larry does not notice the death by itself
+		k.unwatch() // keep larry from detecting the death itself
 		synctest.Wait()
 		gary.stop()
-		for range 2 * maxDeathChecks { // false reports do not keep larry from checking others
+		for range 2 * maxDeathChecks { // false reports must not use up the limit on checks
 			for _, d := range []member.Death{{Name: "gary", Incarnation: 1}, {Name: "moe", Incarnation: 3}, {Name: "bob", Incarnation: 2}} {
 				l.agent.deaths <- d
 			}
@@ -276,7 +276,7 @@ func TestReportedDeaths(t *testing.T) {
 	})
 }
 
-// When a node ends, each call that waits for an answer returns an error at once, and so do later calls.
+// Closing the links must fail both in-flight and later calls immediately.
 func TestCallsWhileLinksClose(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 2, 2)
@@ -317,7 +317,7 @@ func TestCallsWhileLinksClose(t *testing.T) {
 	})
 }
 
-// A process that ends during its leave has left at once, and not only when SWIM notices its silence.
+// A process that exits while leaving must be marked as left immediately, without waiting for SWIM.
 func TestEndDuringLeave(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 2, 2)

@@ -31,14 +31,14 @@ func certify(t testing.TB, k *Keys, id Identity) *Certificate {
 	return cert
 }
 
-// nodeCertificate returns the certificate of a node. The secret of its cluster is the byte fill, repeated.
+// nodeCertificate returns a certificate signed by secretKeys(t, fill).
 func nodeCertificate(t testing.TB, fill byte, cluster, name string) *Certificate {
 	t.Helper()
 	return certify(t, secretKeys(t, fill), Identity{Cluster: cluster, Name: name, Incarnation: 7})
 }
 
-// handshakeResults has the result for each side of a connection. A side fails if the handshake fails, or the transfer
-// of one byte after it.
+// handshakeResults holds each side's outcome. An error can come from the handshake or from the one-byte transfer that
+// follows it.
 type handshakeResults struct{ server, client handshakeResult }
 
 type handshakeResult struct {
@@ -46,7 +46,7 @@ type handshakeResult struct {
 	err   error
 }
 
-// dialler returns the identity of the server, as the dialler has verified it.
+// dialler returns the server's identity, as verified by the dialler.
 func (r handshakeResults) dialler() (Identity, error) {
 	if r.client.err != nil {
 		return Identity{}, r.client.err
@@ -54,7 +54,6 @@ func (r handshakeResults) dialler() (Identity, error) {
 	return Peer(r.client.state)
 }
 
-// handshake runs a TLS handshake between two configurations.
 func handshake(t testing.TB, server, client *tls.Config) handshakeResults {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -83,7 +82,7 @@ func TestHandshake(t *testing.T) {
 	tests := []struct {
 		name           string
 		server, client *Certificate
-		peer           string // the name that the dialler expects
+		peer           string // server name that the dialler expects
 		dialler        error
 		acceptor       error
 	}{
@@ -129,7 +128,8 @@ func TestHandshake(t *testing.T) {
 	}
 }
 
-// If the server refuses the certificate of a client, the client gets the error at its first read.
+// A client that the server rejects must get ErrRejected, although a bad certificate doesn't surface until the client's
+// first read.
 func TestRefusalByAcceptor(t *testing.T) {
 	careless := func(c *Certificate) *tls.Config {
 		config := c.Client("", "p")
@@ -142,7 +142,7 @@ func TestRefusalByAcceptor(t *testing.T) {
 	old.MinVersion, old.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 	for name, tt := range map[string]struct {
 		client *tls.Config
-		want   error // the error of the server, or nil if any error will do
+		want   error // the server's error, or nil if any error will do
 	}{
 		"another cookie":       {careless(nodeCertificate(t, 2, "parking", "larry")), ErrCookie},
 		"another cluster":      {careless(nodeCertificate(t, 1, "garage", "larry")), ErrCluster},
@@ -165,8 +165,7 @@ func TestRefusalByAcceptor(t *testing.T) {
 	}
 }
 
-// forge returns a certificate with the given URIs, which a correct node would never make. The authority of
-// secretKeys(t, 1) has signed it.
+// forge returns a certificate with arbitrary URIs, which Certify would never issue, signed by the CA of secretKeys(t, 1).
 func forge(t *testing.T, uris ...string) *Certificate {
 	t.Helper()
 	k := secretKeys(t, 1)
@@ -195,7 +194,6 @@ func forge(t *testing.T, uris ...string) *Certificate {
 	return &Certificate{id: larry, keys: k, pair: pair}
 }
 
-// A node cannot sign valid certificates with the key of its own certificate.
 func TestNodeCannotSignCertificates(t *testing.T) {
 	leaf := nodeCertificate(t, 1, "parking", "larry")
 	parsed, err := x509.ParseCertificate(leaf.pair.Certificate[0])
@@ -241,7 +239,7 @@ func TestPeerNeedsVerification(t *testing.T) {
 	}
 }
 
-// Handshakes succeed whatever time the clock shows, because certificates are not checked against the clock.
+// Certificates are verified at a fixed time, so handshakes must succeed whatever the clock says.
 func TestHandshakeInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := nodeCertificate(t, 1, "parking", "curly"), nodeCertificate(t, 1, "parking", "larry")
@@ -259,8 +257,7 @@ func TestHandshakeInVirtualTime(t *testing.T) {
 	})
 }
 
-// In an HTTP client, Classify finds the reason why a handshake failed. In an HTTP handler, Peer returns the
-// identity of the client.
+// Classify must see through net/http's wrapping of handshake errors, and Peer must identify the client in an HTTP handler.
 func TestHandshakeUnderHTTP(t *testing.T) {
 	listener, err := tls.Listen("tcp", "127.0.0.1:0", nodeCertificate(t, 1, "parking", "curly").Server("h2"))
 	if err != nil {

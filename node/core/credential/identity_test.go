@@ -18,7 +18,7 @@ func TestIdentityRoundTrip(t *testing.T) {
 		if err != nil || got != id {
 			t.Errorf("%s became %v, %v", id, got, err)
 		}
-		// The other side of a connection reads the same identity from the certificate.
+		// The identity must also survive a TLS handshake.
 		cert := certify(t, secretKeys(t, 1), id)
 		peer, err := handshake(t, cert.Server("p"), cert.Client("", "p")).dialler()
 		if err != nil || peer != id {

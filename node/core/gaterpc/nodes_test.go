@@ -29,7 +29,7 @@ import (
 	"parking/node/member"
 )
 
-// fixedMembers is a list of members that never changes.
+// fixedMembers is a stub cluster.Agent with a constant member list.
 type fixedMembers []member.Member
 
 func (m fixedMembers) Members() []member.Member     { return m }
@@ -39,8 +39,7 @@ func (fixedMembers) ReportDeath(member.Death) error { return nil }
 func (fixedMembers) RefuteLeave(string)             {}
 func (fixedMembers) Deaths() <-chan member.Death    { return nil }
 
-// A gateNode is a node that has only a replica, gates, and connections to the other nodes. It is its own Merger,
-// which can fail.
+// A gateNode is a minimal node: a replica, gates and links. It acts as its own Merger so that tests can inject failures.
 type gateNode struct {
 	name   string
 	host   *simnet.Host
@@ -49,15 +48,15 @@ type gateNode struct {
 	client *Client
 	others map[string]*gateNode
 
-	paced    int      // the number of calls of Pace
-	sent     []int    // the number of changes in each answer with changes
-	refused  int      // the number of calls of Refuse
-	requests []string // the nodes for which RequestPull was called
+	paced    int      // calls to Pace
+	sent     []int    // number of changes in each reply that carried any
+	refused  int      // calls to Refuse
+	requests []string // arguments to RequestPull
 
-	isBehind   bool  // a pull brings nothing, although it succeeds
-	pullErr    error // the error of PullFrom
-	mergeErr   error // the error of Merge
-	notReady   error // the error of gates.Config.Ready
+	isBehind   bool  // pulls succeed but fetch nothing
+	pullErr    error // returned by PullFrom
+	mergeErr   error // returned by Merge
+	notReady   error // returned by gates.Config.Ready
 	fakeAnswer func() (*wire.Result, []byte, error)
 }
 
@@ -86,7 +85,7 @@ func (n *gateNode) Merge(ms []crdt.Mutation, d replica.Delivery) error {
 	return n.ledger.Merge(ms, d)
 }
 
-// calls answers the calls of other nodes. If the node has a fake answer, that replaces the true one.
+// calls serves a node's RPCs, using its fakeAnswer if one is set.
 type calls struct {
 	wireconnect.UnimplementedPeerHandler
 	Server
@@ -121,10 +120,10 @@ func (c calls) Take(ctx context.Context, r *connect.Request[wire.TakeRequest]) (
 	return connect.NewResponse(&wire.TakeReply{Verdict: v, Delta: delta}), err
 }
 
-// gateCount is the number of gates, which is more than the number of digits.
+// gateCount is large enough to include two-digit gates.
 const gateCount = 12
 
-// withNodes runs three nodes on a simulated network in virtual time. Gary runs all gates.
+// withNodes runs three nodes on a simulated network in virtual time, with every gate on gary.
 func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary, harry, larry *gateNode)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -184,7 +183,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 			})
 		}
 		defer running.Wait()
-		defer stop() // also after a fatal error, because the test ends only with its goroutines
+		defer stop() // even after t.Fatal, because synctest waits for every goroutine
 		gary, harry, larry := nodes["gary"], nodes["harry"], nodes["larry"]
 		_, _ = gary.ledger.Record(ctx, lot.Request{Settings: []lot.Setting{{Name: "gates", Value: gateCount, Initial: true}, {Name: "spaces", Value: 3, Initial: true}}})
 		for g := lot.GateID(1); g <= gateCount; g++ {
@@ -201,8 +200,8 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 	})
 }
 
-// A user of larry sends vehicles through each gate of gary, again and again. Each answer brings the change to larry's
-// replica, and a refusal changes nothing.
+// When a vehicle passes a remote gate, the reply must bring the change to the caller's replica without a pull. A
+// refusal must change nothing.
 func TestVehiclesPassGatesOfOtherNode(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		last := gary.ledger.OwnChanges()
@@ -265,8 +264,8 @@ func TestVehiclesPassGatesOfOtherNode(t *testing.T) {
 	})
 }
 
-// Larry's user sees a vehicle that gary does not know of yet. Gary pulls it before its gate decides. If gary cannot
-// get it in time, the gate decides without it.
+// A gate must catch up with the caller before deciding, or it could refuse an exit for a vehicle that the caller has
+// seen. If catching up times out, it must decide anyway.
 func TestGateCatchesUpWithCaller(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		for i, isBehind := range []bool{false, true, false, true} {
@@ -303,7 +302,7 @@ func TestGateCatchesUpWithCaller(t *testing.T) {
 	})
 }
 
-// Harry's user moves each gate from gary to larry and back, twice. After each answer, the caller knows the new claim.
+// When harry moves a gate between two other nodes, it must know the new claim as soon as the call returns.
 func TestGatesMoveBetweenOtherNodes(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, harry, larry *gateNode) {
 		epoch := uint64(1)
@@ -343,8 +342,8 @@ func TestGatesMoveBetweenOtherNodes(t *testing.T) {
 	})
 }
 
-// A node takes no gate if it is not ready, the gate does not exist, or it lacks changes. The reason reaches the other
-// node, which then runs the gate itself. Later, the same node takes the gate.
+// A node must refuse a gate, and say why, if it isn't ready, can't catch up, or the gate doesn't exist. The gate must
+// keep running on the old node, and a later handover must succeed.
 func TestNodeRefusesToTakeGate(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		for round := range 2 {
@@ -385,7 +384,6 @@ func TestNodeRefusesToTakeGate(t *testing.T) {
 	})
 }
 
-// Each call to a gate of another node handles each kind of answer, even a malformed one.
 func TestEachAnswerToEachCall(t *testing.T) {
 	from := crdt.New(crdt.NewReplica("gary", 1), crdt.DefaultLog)
 	for from.Version().Max(from.Self()) < 1000 {
@@ -408,12 +406,12 @@ func TestEachAnswerToEachCall(t *testing.T) {
 		} {
 			for _, c := range []struct {
 				what      string
-				err       error // of this node's answer
+				err       error // encoded in the reply's result
 				delta     []byte
 				failure   error
 				mergeErr  error
 				want      error
-				isRefused bool // the client reports unreadable changes
+				isRefused bool // the client must report unreadable changes
 			}{
 				{what: "success", delta: own},
 				{what: "success with a change of another plate", delta: other},
@@ -444,7 +442,7 @@ func TestEachAnswerToEachCall(t *testing.T) {
 				t.Errorf("%s at a node that is not a member: %v", name, err)
 			}
 			network.Cut(larry.host, harry.host)
-			time.Sleep(10 * time.Second) // until larry has closed the silent connection
+			time.Sleep(10 * time.Second) // long enough for larry to drop the dead connection
 			unreached := gates.ErrUnreached
 			if name == "Take" {
 				unreached = lot.Unreachable
@@ -467,7 +465,7 @@ func TestEachAnswerToEachCall(t *testing.T) {
 	})
 }
 
-// A newer version of parking may answer with an order that this one does not know.
+// An order from a newer version must be refused as a usage error.
 func TestUnknownOrder(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, _, _, larry *gateNode) {
 		if err := larry.client.sendOrder(t.Context(), "gary", &wire.OrderRequest{Gate: 1}); !errors.Is(err, lot.Usage) {

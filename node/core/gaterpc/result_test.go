@@ -12,8 +12,7 @@ import (
 	"parking/node/core/peer"
 )
 
-// A user learns from the node of the gate why it has refused a request. The refusal keeps its code and its text on the
-// way, whatever the reason is.
+// A refusal from the gate's node must reach the caller with its code and message intact.
 func TestEachRefusalReachesCaller(t *testing.T) {
 	if err := decodeResult(encodeResult(1, nil)); err != nil {
 		t.Errorf("a success became %v", err)
@@ -36,7 +35,7 @@ func TestEachRefusalReachesCaller(t *testing.T) {
 	}
 }
 
-// If a request was not sent, the caller may send it again. If the answer was lost, nobody knows the outcome.
+// A request that was never sent is safe to retry, so it must be distinguishable from a lost reply, whose outcome is unknown.
 func TestLostCalls(t *testing.T) {
 	c := Client{Log: slog.New(slog.DiscardHandler)}
 	if err := c.callError(fmt.Errorf("%w: refused", peer.ErrDial), "gate 1"); !errors.Is(err, gates.ErrUnreached) {

@@ -13,7 +13,7 @@ import (
 	"parking/node/core/hedge"
 )
 
-// A try describes a function that returns after the given time, or earlier if its context ends.
+// A try describes an attempt that returns after a delay, or earlier if it is cancelled.
 type try struct {
 	after time.Duration
 	fails bool
@@ -24,7 +24,7 @@ func TestFirst(t *testing.T) {
 	for _, c := range []struct {
 		what  string
 		tries []try
-		want  string // index and time of the first result, then the start times of all tries
+		want  string // the winner's index and finishing time, then each try's start time
 	}{
 		{"one answers", []try{{after: 2 * time.Second}}, "0 after 2s; started 0s"},
 		{"the first is quick", []try{{after: 50 * time.Millisecond}, {}}, "0 after 50ms; started 0s"},
@@ -84,7 +84,6 @@ func TestFirst(t *testing.T) {
 	}
 }
 
-// hedge.First calls the function discard with each result that arrives too late.
 func TestLateAnswersAreDiscarded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ignoresContext := func(i int, d time.Duration) func(context.Context) (int, error) {
@@ -100,7 +99,6 @@ func TestLateAnswersAreDiscarded(t *testing.T) {
 	})
 }
 
-// All tries end when the caller's context ends.
 func TestContextEndsAllTries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 250*time.Millisecond)

@@ -10,8 +10,8 @@ import (
 	"parking/node/member"
 )
 
-// larry runs alone, and then lists gary, whose state it cannot pull. Unless gary has started through larry, gary may have
-// the lot. Like nodes of 0.3.0, those of this lab answer no census.
+// A node that started alone must not be ready while it can't pull from a member that may have the lot. A member that
+// started by joining this node doesn't count. Like version 0.3.0, the lab's nodes don't serve the census RPC.
 func TestLoneNodeAwaitsLot(t *testing.T) {
 	for _, isFounder := range []bool{true, false} {
 		inLab(t, func(l *lab) {
@@ -35,7 +35,7 @@ func TestLoneNodeAwaitsLot(t *testing.T) {
 	}
 }
 
-// A node that starts is not ready if its only member does not answer, and becomes ready when that member has left.
+// A starting node whose only peer is unresponsive must not become ready until that peer has left.
 func TestStartBesideSlowMember(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("gary", 2).host.Freeze(true)
@@ -53,7 +53,7 @@ func TestStartBesideSlowMember(t *testing.T) {
 	})
 }
 
-// A node that is still starting offers the lot only once it has got it. But nodes that start together wait for none.
+// A starting node must not offer the lot before it has it, yet nodes that start together must not wait for each other.
 func TestNodesThatStartTogether(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, gary := l.start("larry", 1, nil), l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
@@ -66,7 +66,8 @@ func TestNodesThatStartTogether(t *testing.T) {
 	})
 }
 
-// With a shared log, only an empty node with a silent member takes a census, and its ledger says what it awaits.
+// Under Raft, a node must take a census only while it is empty and has a silent member. Reporting that it isn't ready
+// is left to the ledger.
 func TestCensusWithSharedLog(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("gary", 2).host.Freeze(true)

@@ -12,7 +12,7 @@ import (
 	"parking/node/core/cluster"
 )
 
-// crowd starts a cluster of the given size and kind of ledger. It returns its nodes, and a newcomer that has not joined.
+// crowd starts a cluster of the given size and ledger kind, plus a newcomer that hasn't joined yet.
 func (l *lab) crowd(size int, kind string) (members []*node, newcomer *node) {
 	l.t.Helper()
 	start := func(i int) *node {
@@ -27,7 +27,7 @@ func (l *lab) crowd(size int, kind string) (members []*node, newcomer *node) {
 	return members, start(size)
 }
 
-// countPulls lets a node join, and returns from how many members it has pulled after its first pull.
+// countPulls joins n and returns how many members it caught up with, not counting its first pull.
 func (l *lab) countPulls(n *node) int {
 	l.t.Helper()
 	if err := n.join(); err != nil {
@@ -36,8 +36,8 @@ func (l *lab) countPulls(n *node) int {
 	return strings.Count(n.takeLog(), "catch up")
 }
 
-// A new node pulls from exactly those members whose replicas differ from its own, however large the cluster is. Before
-// that, it tells them which members it knows.
+// Even in a large cluster, a newcomer must catch up with exactly those members whose digests differ from its own, and
+// exchange member lists with them first.
 func TestPullsOnlyFromOtherStates(t *testing.T) {
 	inLab(t, func(l *lab) {
 		members, newcomer := l.crowd(cluster.MaxWatchAll+2, "crdt")
@@ -54,7 +54,7 @@ func TestPullsOnlyFromOtherStates(t *testing.T) {
 	})
 }
 
-// In a large cluster, a new node waits for members that answer later than those of a small one may.
+// The reply timeout must grow with the cluster, so that a newcomer doesn't skip a slow member.
 func TestSlowMembersOfLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
 		members, newcomer := l.crowd(14, "crdt")
@@ -65,8 +65,8 @@ func TestSlowMembersOfLargeCluster(t *testing.T) {
 	})
 }
 
-// With a shared log, equal digests do not show that a node has caught up. But the three watched members are enough,
-// unless one of them does not list the node, or none of them answers.
+// Under Raft, equal digests don't prove that a node has caught up. It must catch up with the three members it watches,
+// and fall back to the rest if one of those doesn't list it or none responds.
 func TestJoinWithSharedLog(t *testing.T) {
 	const size = cluster.MaxWatchAll + 2
 	for _, c := range []struct {
@@ -94,8 +94,8 @@ func TestJoinWithSharedLog(t *testing.T) {
 	}
 }
 
-// zed started alone, and meets carl. It already has larry's claim, but gossip hasn't announced larry yet. zed must list
-// larry before it runs gates again, or it would take larry's gate for an orphan.
+// When clusters merge, a claim can outrun the gossip about its owner. Here zed must list larry before it resumes
+// running gates, or it would mistake larry's gate for an orphan.
 func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, zed := l.found("larry", 1), l.found("zed", 3)
@@ -116,7 +116,8 @@ func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	})
 }
 
-// A claim can outlive its node. That costs a merging node one exchange of member lists, or none if the gate is closed.
+// A claim can outlive its node. That must cost a merging node only one exchange of member lists, or none if the gate is
+// closed.
 func TestMergeWithStaleClaim(t *testing.T) {
 	for gates, want := range map[int]int{1: 0, 2: 1} {
 		inLab(t, func(l *lab) {

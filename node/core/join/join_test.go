@@ -16,7 +16,6 @@ import (
 	"parking/node/member"
 )
 
-// want reports an error if a text differs from the expected one.
 func (l *lab) want(what, got, want string) {
 	l.t.Helper()
 	if got != want {
@@ -24,7 +23,7 @@ func (l *lab) want(what, got, want string) {
 	}
 }
 
-// Nodes join one after the other. Each pulls a whole state first, and then the later changes of the other members.
+// Each joining node must pull the full state once, and then only catch up with each member.
 func TestJoinOneAfterAnother(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -53,7 +52,7 @@ func TestJoinOneAfterAnother(t *testing.T) {
 	})
 }
 
-// A new node pulls from all members before it is ready, even if its view shows only one of them when the join returns.
+// A new node must pull from every member before it is ready, even if its view is still stale when the join returns.
 func TestJoinWithALateView(t *testing.T) {
 	inLab(t, func(l *lab) {
 		joinLarry := func(c *Config) { c.Join = []string{addr(1)} }
@@ -64,7 +63,7 @@ func TestJoinWithALateView(t *testing.T) {
 		moe := l.start("moe", 3, joinLarry)
 		l.set(func() { moe.list(larry.members["larry"]) })
 		synctest.Wait()
-		// The view takes a second to announce nora. Meanwhile it does not read the members again.
+		// Stall the view for a second while it announces nora, so that it can't reread the member list.
 		moe.Bus.Member.Attach(func(event.MemberChanged) { time.Sleep(time.Second) })
 		l.set(func() { moe.list(member.Member{Name: "nora", Addr: addr(4), Incarnation: 4, Status: member.Left}) })
 		synctest.Wait()
@@ -79,7 +78,8 @@ func TestJoinWithALateView(t *testing.T) {
 
 var errPull = errors.New("no state")
 
-// A node that must join ends with an error if it cannot. Another node tells people, and joins when it can.
+// With MustJoin, a failed join must be fatal. Otherwise the node must report the problem once and keep trying until it
+// succeeds.
 func TestJoinFailsAtFirst(t *testing.T) {
 	for name, c := range map[string]struct {
 		harm, repair func(l *lab, larry, gary *node)
@@ -141,7 +141,6 @@ func TestJoinFailsAtFirst(t *testing.T) {
 	}
 }
 
-// A node refuses a caller for each of these reasons. A caller that it accepts may join.
 func TestHello(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -154,7 +153,7 @@ func TestHello(t *testing.T) {
 			change     func(*Config)
 			rotating   string
 			refusal    string
-			members    int // the names that a node learns if its own name is taken
+			members    int // member names returned when the caller's name is taken
 		}{
 			{what: "welcome", name: "moe"},
 			{what: "another ledger", name: "moe", change: func(c *Config) { c.Kind = "raft" }, refusal: "this cluster runs --ledger crdt, not raft"},
@@ -183,7 +182,7 @@ func TestHello(t *testing.T) {
 			}
 			caller.stop()
 		}
-		// A member may still call while the cluster rotates its cookie.
+		// Existing members must still be accepted during a rotation.
 		l.set(func() { larry.rotating = "gary" })
 		if g, err := gary.greet(gary.ctx, addr(1)); err != nil {
 			t.Errorf("larry refuses a member during the rotation: %v", err)
@@ -193,8 +192,7 @@ func TestHello(t *testing.T) {
 	})
 }
 
-// A node that moves to another address gets its name back when its former process does not answer. This works again
-// and again.
+// A node that restarts at a new address must be able to reclaim its name once the previous process stops responding.
 func TestMovedNodeGetsItsName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -210,7 +208,8 @@ func TestMovedNodeGetsItsName(t *testing.T) {
 	})
 }
 
-// While a node waits until the cluster has rotated its cookie, it says so. Then it joins.
+// A node that joins during a cookie rotation must say that it is waiting and join afterwards, or give up if the
+// rotation takes too long.
 func TestJoinAfterRotation(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -241,11 +240,11 @@ func TestJoinAfterRotation(t *testing.T) {
 	})
 }
 
-// set says who is rotating the cookie of this node's cluster.
+// set fakes a cookie rotation by the named node, or ends it if the name is empty.
 func (n *node) set(rotating string) { n.lab.set(func() { n.rotating = rotating }) }
 
-// A host name can have several addresses. A node tries all of them, those of its own IP version first, and reports the
-// error that tells its user most.
+// When a host name resolves to several addresses, a node must try each, its own IP version first, and report the most
+// useful error.
 func TestHostNames(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("larry", 1)
@@ -294,7 +293,7 @@ func TestHostNames(t *testing.T) {
 	})
 }
 
-// A directory lists the nodes of a host.
+// A directory is a fake registry of the nodes on this host.
 type directory struct {
 	neighbours []cluster.Neighbour
 	published  string
@@ -308,8 +307,8 @@ func (d *directory) Publish(addr string, incarnation uint64) error {
 
 func (d *directory) Neighbours() ([]cluster.Neighbour, error) { return d.neighbours, d.err }
 
-// A node joins the other nodes of its host, unless it should stay apart. It leaves strangers alone, and does not wait
-// long for a silent one.
+// Unless Apart is set, a node must join the other nodes on its host. It must skip those with a different cookie, and
+// must not be held up by a frozen one.
 func TestNeighbours(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -351,8 +350,8 @@ func TestNeighbours(t *testing.T) {
 	})
 }
 
-// If two clusters meet, the node of the younger one adopts the settings of the older one, whether a node has joined
-// another one or Serf has merged the lists of members.
+// When two clusters meet, whether through a handshake or through Serf, the younger cluster's node must adopt the older
+// one's settings.
 func TestClustersMerge(t *testing.T) {
 	for what, meet := range map[string]func(larry, gary *node){
 		"larry has called gary": func(_, gary *node) { gary.search.callers <- addr(1) },

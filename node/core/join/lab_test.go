@@ -32,8 +32,8 @@ import (
 	"parking/node/member"
 )
 
-// A lab has nodes on a simulated network, in virtual time. They really call each other, but a simple model replaces
-// Serf: if one node joins another one, their lists of members become one.
+// A lab runs nodes on a simulated network in virtual time. Their RPCs are real, but Serf is replaced by a model in
+// which a join simply merges two member lists.
 type lab struct {
 	t       *testing.T
 	network *simnet.Network
@@ -49,24 +49,24 @@ type node struct {
 	host    *simnet.Host
 	changes chan struct{}
 	ctx     context.Context
-	stop    func() // ends the process and waits until its goroutines have returned
+	stop    func() // stops the node and waits for its goroutines
 
-	// The mutex of the lab guards these fields.
-	members  map[string]member.Member // what the node's Serf lists
-	joinErr  error                    // the result of each exchange of member lists
-	pullErrs map[string]error         // the results of pulls, by the name of the other node
-	behind   bool                     // the node needs whole states
-	digest   []byte                   // what the node answers to Digest; nil: its real digest
-	isInSync bool                     // Hello sends the real digest; otherwise the caller must pull, as from a busy node
-	isDeaf   bool                     // the node learns of no further members
+	// The remaining fields are guarded by lab.mu.
+	members  map[string]member.Member // the fake Serf's member list
+	joinErr  error                    // returned by Join
+	pullErrs map[string]error         // pull errors, by peer name
+	behind   bool                     // PullChanges reports that a full state is needed
+	digest   []byte                   // if set, overrides the reply to Digest
+	isInSync bool                     // Hello sends the real digest; otherwise a false one, which forces a pull
+	isDeaf   bool                     // Join doesn't update this node's member list
 	lag      time.Duration            // how long Hello takes
 	rotating string
-	log      []string // what the node asked its other parts to do
-	held     int      // how often the gates are held
+	log      []string // calls made to the fakes; see takeLog
+	held     int      // Holds not yet released
 	notices  []string
 }
 
-// set changes or reads fields of nodes.
+// set runs f with l.mu held.
 func (l *lab) set(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +115,7 @@ func (n *node) PullChanges(_ context.Context, name string) (behind bool, err err
 	return behind, err
 }
 
-// Join makes one list of the members that this node and the node at addr list.
+// Join merges this node's member list with that of the node at addr, and gives the result to every node on it.
 func (n *node) Join(addr string) error {
 	n.note("join " + addr)
 	time.Sleep(time.Millisecond) // a real exchange takes a round trip, so concurrent callers overlap
@@ -144,7 +144,7 @@ func (n *node) Join(addr string) error {
 	return nil
 }
 
-// list adds or changes members that this node lists. The caller holds the mutex of the lab.
+// list adds or updates entries in n's member list. The caller must hold lab.mu.
 func (n *node) list(members ...member.Member) {
 	n.members = maps.Clone(n.members)
 	for _, m := range members {
@@ -162,7 +162,6 @@ type unimplemented struct {
 
 type watchServer = cluster.Server
 
-// A handler answers the calls of other nodes.
 type handler struct {
 	unimplemented
 	Server
@@ -193,7 +192,7 @@ func (h handler) Hello(ctx context.Context, req *connect.Request[wire.HelloReque
 	return reply, err
 }
 
-// inLab runs f in virtual time, and then ends all nodes.
+// inLab runs f in virtual time, then stops every node and checks that it released its gates.
 func inLab(t *testing.T, f func(l *lab)) {
 	synctest.Test(t, func(t *testing.T) {
 		keys, err := credential.FromSecret([]byte(strings.Repeat("k", credential.SecretSize)))
@@ -208,15 +207,15 @@ func inLab(t *testing.T, f func(l *lab)) {
 				t.Errorf("%s has held its gates %d times more often than it released them", n.Self.Node, n.held)
 			}
 		}
-		time.Sleep(time.Minute) // idle connections end in this time
+		time.Sleep(time.Minute) // let idle connections time out
 	})
 }
 
-// addr returns an address of the simulated network. Its address is local, so that no test looks for a route elsewhere.
+// addr returns a simulated node's address. It is a loopback address, so that tests never look up a route to another host.
 func addr(id uint64) string { return fmt.Sprintf("127.0.0.%d:7000", id) }
 
-// start starts a node that answers others, but does not look for them yet. at is its
-// incarnation, and also the last number of its address. change may be nil.
+// start starts a node that serves RPCs but hasn't tried to join. at is both its incarnation and the last octet of its
+// address. change may be nil.
 func (l *lab) start(name string, at uint64, change func(*Config)) *node {
 	l.t.Helper()
 	host, err := l.network.Host(fmt.Sprintf("127.0.0.%d", at), 7000)
@@ -284,7 +283,7 @@ func (l *lab) start(name string, at uint64, change func(*Config)) *node {
 	return n
 }
 
-// join makes the node join others. If it succeeds, the node is ready and looks for further nodes.
+// join runs the startup join. On success, it marks the node ready and starts the Joiner's loops.
 func (n *node) join() error {
 	err := n.Start(n.ctx)
 	if err == nil {
@@ -295,7 +294,7 @@ func (n *node) join() error {
 	return err
 }
 
-// found makes the node ready without a search for others.
+// found starts a ready node as a cluster of one.
 func (l *lab) found(name string, at uint64) *node {
 	l.t.Helper()
 	n := l.start(name, at, nil)
@@ -310,19 +309,19 @@ func (l *lab) sleep(d time.Duration) {
 	synctest.Wait()
 }
 
-// takeLog returns what the node has asked its other parts to do since the last call.
+// takeLog returns and clears the log of calls that the Joiner has made to its fakes.
 func (n *node) takeLog() (log string) {
 	n.lab.set(func() { log, n.log = strings.Join(n.log, ", "), nil })
 	return log
 }
 
-// read returns the messages to people.
+// read returns the notices published so far, one per line.
 func (n *node) read() (text string) {
 	n.lab.set(func() { text = strings.Join(n.notices, "\n") })
 	return text
 }
 
-// sees returns the members that the node sees.
+// sees formats the node's view, as in "gary.2 alive, larry.1 alive".
 func (n *node) sees() string {
 	var all []string
 	for _, m := range n.View.All() {

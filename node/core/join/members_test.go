@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// mark makes the members of a cluster list a process as failed, or with another status.
+// mark sets who's status in the member list of every other node that knows it.
 func (l *lab) mark(who *node, status member.Status) {
 	l.set(func() {
 		for _, n := range l.nodes {
@@ -28,7 +28,7 @@ func (l *lab) mark(who *node, status member.Status) {
 	l.sleep(time.Millisecond)
 }
 
-// If a node lists a live member as failed or left, it soon corrects its list, each time.
+// A live member that is wrongly listed as failed or leaving must soon be restored, however often that happens.
 func TestLiveMembersReturn(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -63,7 +63,8 @@ func TestLiveMembersReturn(t *testing.T) {
 	})
 }
 
-// A large cluster gives a failed member one round to refute, unless a heal asks for an immediate check.
+// In a large cluster, a failed member must get one round to refute before it is redialled, unless a heal asks for an
+// immediate check.
 func TestReconnectWaitsForRefutation(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -100,7 +101,8 @@ func TestReconnectWaitsForRefutation(t *testing.T) {
 	})
 }
 
-// A node that lacks the state of a member says so, holds its gates for a limited time, and pulls the state later.
+// A node that couldn't pull a member's state must say so and keep retrying. It must hold its gates meanwhile, but only
+// for maxClaimDelay.
 func TestMissingStates(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("larry", 1)
@@ -139,7 +141,7 @@ func TestMissingStates(t *testing.T) {
 			l.want(c.what+" and then does", gary.Life.State().Reason(), "")
 			held("at the end", 0)
 		}
-		// A node that needs a whole state pulls it, although it could read the changes.
+		// If catching up shows that the node is too far behind, it must follow up with a full pull.
 		harry := l.start("harry", 20, func(c *Config) { c.Join = []string{addr(1)} })
 		harry.behind = true
 		if err := harry.join(); err != nil {
@@ -152,7 +154,7 @@ func TestMissingStates(t *testing.T) {
 	})
 }
 
-// otherCookie starts a node with another cookie.
+// otherCookie is like found, but the node has a different cookie.
 func (l *lab) otherCookie(name string, at uint64) *node {
 	l.t.Helper()
 	own := l.keys
@@ -164,7 +166,7 @@ func (l *lab) otherCookie(name string, at uint64) *node {
 	return l.found(name, at)
 }
 
-// Two nodes of one name join at the same moment, through different members. The one with the lower incarnation stays.
+// When two starting nodes claim the same name, the lower incarnation must keep it.
 func TestTwoNodesOfOneName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("larry", 1)
@@ -190,7 +192,7 @@ func TestTwoNodesOfOneName(t *testing.T) {
 	})
 }
 
-// A node warns its user once of all new members to which it cannot connect, and of further ones later.
+// New members that can't be reached must be reported together in one warning, and later ones in another.
 func TestUnreachableMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -212,7 +214,7 @@ func TestUnreachableMembers(t *testing.T) {
 	})
 }
 
-// A node reports that a failed member answers with another cookie.
+// OnOtherCookie must be called when a failed member's address answers with a different cookie.
 func TestMemberWithOtherCookie(t *testing.T) {
 	inLab(t, func(l *lab) {
 		met := make(map[string]bool)
@@ -235,8 +237,8 @@ func TestMemberWithOtherCookie(t *testing.T) {
 	})
 }
 
-// A failed member that answers may refuse this node. The user learns that once, unless the refusal is only due to a
-// rotation, after which the two join again.
+// If a failed member responds but refuses this node, the user must be told. A refusal during a cookie rotation must be
+// silent, and the two must rejoin afterwards.
 func TestFailedMemberRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, rotating string
@@ -268,8 +270,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 	}
 }
 
-// If another process has taken over this node's name while the network was cut, this node says so. When that process
-// ends, this node gets its name back.
+// A node whose name was taken during a partition must report the conflict, and recover once the other process exits.
 func TestNameIsTakenMeanwhile(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, gary := l.found("larry", 1), l.found("gary", 2)
@@ -293,7 +294,8 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 	})
 }
 
-// larry has never listed the gary that watches it. It ends, and sooner if it has the higher incarnation.
+// Two processes are called gary, and larry has only ever listed one. It must eventually evict the other, and do so
+// sooner if that one has the higher incarnation.
 func TestTieOfNamesakes(t *testing.T) {
 	for listed, mustEnd := range map[uint64]bool{2: true, 4: false} {
 		t.Run(fmt.Sprint(listed), func(t *testing.T) {
@@ -317,8 +319,8 @@ func TestTieOfNamesakes(t *testing.T) {
 	}
 }
 
-// A second process joins with the name gary. When this process is ready, larry ends the stream of the first gary, and
-// tells him the address of the second one.
+// When a second gary takes over the name, larry must evict the first and give it the new address, but not until the
+// second is ready.
 func TestOwnerOfName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)

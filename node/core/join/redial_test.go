@@ -8,7 +8,8 @@ import (
 	"parking/node/member"
 )
 
-// larry has left, and Serf has forgotten it. Later another process starts at its address, and knows no other node.
+// A member that left may restart at the same address knowing no peers, after Serf has forgotten it. It must be
+// redialled within redialWindow, and rejoined only if its name and ledger match.
 func TestRecall(t *testing.T) {
 	for what, c := range map[string]struct {
 		name, kind   string

@@ -24,7 +24,7 @@ import (
 
 const own = "10.0.0.1:7000"
 
-// A world simulates everything that a search uses. The test decides which addresses answer.
+// A world fakes a search's dependencies. The test decides which addresses respond.
 type world struct {
 	*search
 	begin time.Time
@@ -32,10 +32,10 @@ type world struct {
 	mu          sync.Mutex
 	seeds       []string
 	trouble     error
-	answers     map[string]error // results of Hello by address; nil: the node accepts this one
-	delay       time.Duration    // from each call of Hello to its answer
+	answers     map[string]error // Hello's result by address: nil accepts, absent is unreachable
+	delay       time.Duration    // how long Hello takes
 	greeted     map[string][]time.Duration
-	inFlight    int // calls of Hello that wait for an answer
+	inFlight    int
 	maxInFlight int
 	members     []member.Member
 	notices     []string
@@ -86,7 +86,7 @@ func (w *world) joinNode(_ context.Context, g *handshake) error {
 	return nil
 }
 
-// set changes the simulated world during a search.
+// set runs change with w.mu held.
 func (w *world) set(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -127,13 +127,12 @@ func inWorld(t *testing.T, change func(*Config), f func(ctx context.Context, w *
 		go cfg.View.Run(ctx, func() {})
 		f(ctx, w)
 		stop()
-		synctest.Wait() // waits until the search has ended
+		synctest.Wait() // wait for the search to exit
 		w.close()
 	})
 }
 
-// From the answers of Seeds and of the listed nodes, a starting node decides whether to join, to create a
-// cluster or to end.
+// Depending on how its seeds respond, a starting node must join a cluster, start its own or fail.
 func TestStart(t *testing.T) {
 	const other = "10.0.0.2:7000"
 	taken := fmt.Errorf("%w: the name is taken", errRefused)
@@ -143,10 +142,10 @@ func TestStart(t *testing.T) {
 		seeds    []string
 		answers  map[string]error
 		trouble  error
-		later    func(*world) // changes the world after 25 s
+		later    func(*world) // applied after 25s
 		mustJoin bool
 
-		after    time.Duration // the expected time until start returns
+		after    time.Duration // how long start should take
 		members  int
 		isolated bool
 		notice   string
@@ -205,8 +204,8 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// A search calls a silent address from Seeds at growing intervals, and an address in Join at constant ones.
-// It calls only a few addresses at once.
+// A silent address from Seeds must be retried with exponential backoff, and one from Join at a fixed interval. At most
+// maxHandshakes may be in flight.
 func TestIntervals(t *testing.T) {
 	const named = "10.0.0.9:7000"
 	inWorld(t, func(cfg *Config) { cfg.Join = []string{named} }, func(ctx context.Context, w *world) {

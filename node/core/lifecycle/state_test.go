@@ -80,8 +80,7 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// A node that is ready gets each problem three times, and solves it each time. With a problem, it reports the reason.
-// When it has solved the problem, it is ready again.
+// A ready node must report each problem with its reason, and be ready again once it is solved, however often it recurs.
 func TestProblemsReturn(t *testing.T) {
 	l := New("larry")
 	if l.Enter(Starting, "") || !l.Enter(Joining, "joining") || l.Enter(Joining, "joining") || !l.Enter(Ready, "") {

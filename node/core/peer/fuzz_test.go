@@ -13,8 +13,8 @@ import (
 	"parking/lot/wire"
 )
 
-// FuzzLane reads messages from arbitrary bytes until the data ends or is malformed. The buffer must grow with the
-// received bytes, not with the length that a message claims.
+// FuzzLane feeds arbitrary bytes to a lane's receiver. Its buffer must grow with the bytes received, not with the
+// length that a frame claims.
 func FuzzLane(f *testing.F) {
 	frame := func(m *wire.PushRequest) []byte {
 		body, err := proto.Marshal(m)

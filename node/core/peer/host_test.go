@@ -20,7 +20,7 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// A testHost connects the larry of a test to the simulated network, and needs some time for each connection.
+// A testHost is larry's simulated host, with an optional delay before each dial.
 type testHost struct {
 	*simnet.Host
 	delay time.Duration
@@ -31,19 +31,19 @@ func (h *testHost) Dial(addr, _ string, timeout time.Duration) (net.Conn, error)
 	return h.DialTimeout(addr, timeout)
 }
 
-// A testServer serves the calls and lanes of gary. Its handlers can be replaced while it does not run.
+// A testServer serves gary's RPCs and lanes. Replace its handlers only while it is stopped.
 type testServer struct {
 	wireconnect.UnimplementedPeerHandler
 	Handlers
 	t       *testing.T
 	network *simnet.Network
 	host    *simnet.Host
-	digest  func(ctx context.Context) error                // answers the calls of Digest
-	push    func(context.Context, *wire.PushRequest) error // handles the messages of lanes
-	stop    func()                                         // ends the server, and waits until Serve has returned
+	digest  func(ctx context.Context) error                // handles Digest calls
+	push    func(context.Context, *wire.PushRequest) error // handles lane messages
+	stop    func()                                         // stops the server and waits for Serve to return
 
 	mu      sync.Mutex
-	refused []string // the calls of Refuse
+	refused []string // one line per call to Refuse
 }
 
 func (s *testServer) Receive(ctx context.Context, m *wire.PushRequest) error { return s.push(ctx, m) }
@@ -54,7 +54,7 @@ func (s *testServer) Refuse(what, from string, err error) {
 	s.refused = append(s.refused, what+" from "+from+": "+err.Error())
 }
 
-// takeRefused returns the calls of Refuse since the last call of takeRefused.
+// takeRefused returns and clears the recorded refusals.
 func (s *testServer) takeRefused() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,7 +67,7 @@ func (s *testServer) Digest(ctx context.Context, _ *connect.Request[wire.DigestR
 	return connect.NewResponse(&wire.DigestReply{}), s.digest(ctx)
 }
 
-// start serves the port of gary until stop is called.
+// start serves on garysAddress until s.stop is called.
 func (s *testServer) start(creds Credentials) {
 	s.t.Helper()
 	h, err := s.network.Host("10.0.0.2", 7001)
@@ -107,7 +107,7 @@ func certify(t *testing.T, secret, name string, incarnation uint64) *credential.
 	return c
 }
 
-// withServer calls f with a server that does not run yet, and with a host that can dial it. Time is virtual.
+// withServer runs f in virtual time with an unstarted server and a host that can dial it.
 func withServer(t *testing.T, f func(t *testing.T, s *testServer, larry *testHost)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -123,7 +123,7 @@ func withServer(t *testing.T, f func(t *testing.T, s *testServer, larry *testHos
 			Pushes:   s,
 			Refusals: s,
 		}
-		defer func() { s.stop() }() // also after a fatal error, because the test ends only with its goroutines
+		defer func() { s.stop() }() // even after t.Fatal, because synctest waits for every goroutine
 		f(t, s, &testHost{Host: h})
 	})
 }
@@ -135,13 +135,13 @@ func call(ctx context.Context, l *Link) error {
 	return err
 }
 
-// countOpen returns the number of connections that larry has opened and nobody has closed.
+// countOpen returns the number of open connections from larry to the server.
 func (s *testServer) countOpen(larry *testHost) int {
 	return s.network.Open()[[2]string{larry.Addr(), garysAddress}]
 }
 
-// The other node ends and starts again, several times. Each time, the link reports that the address refuses
-// connections, and then reaches the new process. Closing the link ends everything.
+// Across repeated restarts of its peer, a link must report refused connections while the peer is down and then reach
+// the new process. Close must drop every connection and lane.
 func TestLinkReconnects(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		link := NewLink(larry, certify(t, "k", "larry", 1), "gary", garysAddress)
@@ -169,7 +169,7 @@ func TestLinkReconnects(t *testing.T) {
 				t.Errorf("%d connections are open, want 1 for all calls", n)
 			}
 			s.stop()
-			time.Sleep(time.Second) // until the link has noticed the end
+			time.Sleep(time.Second) // let the link notice
 		}
 		s.start(certify(t, "k", "gary", 9))
 		ctx, cancel := context.WithCancel(t.Context())

@@ -16,7 +16,7 @@ import (
 	"parking/lot/wire"
 )
 
-// newLane returns the two ends of a lane. The channel gets the result of the receiving end.
+// newLane returns a lane whose far end passes messages to handle. The channel receives that end's error when it exits.
 func newLane(handle func(*wire.PushRequest) error) (*Lane, <-chan error) {
 	near, far := net.Pipe()
 	served := make(chan error, 1)
@@ -28,7 +28,7 @@ func newLane(handle func(*wire.PushRequest) error) (*Lane, <-chan error) {
 	return &Lane{conn: near, stop: func() bool { return true }}, served
 }
 
-// sized returns a message whose encoding has the given size.
+// sized returns a message that encodes to exactly size bytes.
 func sized(t *testing.T, size int) *wire.PushRequest {
 	t.Helper()
 	m := &wire.PushRequest{Delta: make([]byte, size)}
@@ -39,8 +39,8 @@ func sized(t *testing.T, size int) *wire.PushRequest {
 	return m
 }
 
-// A lane carries many messages of all sizes, one after the other, also after long pauses. The other node answers those
-// that want an answer. A message may have exactly the largest size, but not one byte more.
+// A lane must carry messages of up to exactly maxMessage bytes, survive long idle periods, and acknowledge only
+// messages that ask for it.
 func TestLaneCarriesMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var received []*wire.PushRequest
@@ -65,7 +65,7 @@ func TestLaneCarriesMessages(t *testing.T) {
 		if err := l.Carry(sized(t, maxMessage+1), time.Second); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("a message that is too large: %v", err)
 		}
-		for range 3 { // without an answer
+		for range 3 { // these get no acknowledgement
 			if err := l.Send(&wire.PushRequest{Unconfirmed: true}, time.Second); err != nil {
 				t.Error(err)
 			}
@@ -83,7 +83,7 @@ func TestLaneCarriesMessages(t *testing.T) {
 	})
 }
 
-// If the other node refuses a message, or does not answer in time, the sender learns of it.
+// Carry must fail if the receiver refuses the message or doesn't acknowledge it in time.
 func TestLaneReportsFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refusal := errors.New("no")

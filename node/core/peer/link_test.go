@@ -13,7 +13,7 @@ import (
 	"parking/node/core/peer"
 )
 
-// refusingDialer refuses each connection and records the address.
+// refusingDialer fails every dial and records the last address.
 type refusingDialer struct{ dialled string }
 
 func (d *refusingDialer) Dial(addr, _ string, _ time.Duration) (net.Conn, error) {
@@ -21,7 +21,7 @@ func (d *refusingDialer) Dial(addr, _ string, _ time.Duration) (net.Conn, error)
 	return nil, errors.New("refused")
 }
 
-// A link can lead to any address of a host, even to an IPv6 address with a zone.
+// A link must dial its address unchanged, even an IPv6 address with a zone.
 func TestAddressesOfLinks(t *testing.T) {
 	for _, addr := range []string{"10.0.0.1:7001", "[fd00::1]:7001", "[fe80::1%eth0]:7001"} {
 		d := &refusingDialer{}

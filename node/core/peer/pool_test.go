@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// callAtOnce makes several calls at the same time, and returns their errors.
+// callAtOnce makes count concurrent calls and returns their errors.
 func callAtOnce(ctx context.Context, link *Link, count int) []error {
 	errs := make([]error, count)
 	var calls sync.WaitGroup
@@ -19,7 +19,7 @@ func callAtOnce(ctx context.Context, link *Link, count int) []error {
 	return errs
 }
 
-// Calls that find no connection share one dial, and its result.
+// Concurrent calls must share a single dial and its outcome.
 func TestCallsShareOneDial(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		link := NewLink(larry, certify(t, "k", "larry", 1), "gary", garysAddress)
@@ -44,10 +44,10 @@ func TestCallsShareOneDial(t *testing.T) {
 	})
 }
 
-// If slow calls fill a connection, further calls get another one, and do not wait for them.
+// When slow calls use up a connection's streams, further calls must open another connection instead of queueing.
 func TestFullConnection(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
-		const slow, count = time.Second, 400 // HTTP/2 allows 250 calls on a connection
+		const slow, count = time.Second, 400 // the HTTP/2 server allows 250 streams per connection
 		s.digest = func(context.Context) error { time.Sleep(slow); return nil }
 		s.start(certify(t, "k", "gary", 1))
 		link := NewLink(larry, certify(t, "k", "larry", 1), "gary", garysAddress)

@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 )
 
-// A refusal keeps its code and its text on the way to another node.
+// A refusal's code and message must survive encoding.
 func TestResultKeepsRefusal(t *testing.T) {
 	if err := DecodeResult(EncodeResult(nil)); err != nil {
 		t.Errorf("a success became %v", err)
@@ -24,7 +24,7 @@ func TestResultKeepsRefusal(t *testing.T) {
 	}
 }
 
-// Cause finds the error that users understand, however deep it is.
+// Cause must find the user-facing error however deeply it is wrapped.
 func TestCause(t *testing.T) {
 	refused := errors.New("connection refused")
 	for want, causes := range map[string][]error{
@@ -43,7 +43,7 @@ func TestCause(t *testing.T) {
 	}
 }
 
-// Clip and ClipLine keep texts up to their limits, and never a part of a character.
+// Clip and ClipLine must truncate at their limits without splitting a character.
 func TestClip(t *testing.T) {
 	for limit, clip := range map[int]func(string) string{80: Clip, 300: ClipLine} {
 		for _, size := range []int{0, 1, limit - 1, limit, limit + 1, 2 * limit} {

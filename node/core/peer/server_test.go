@@ -24,7 +24,7 @@ import (
 	"parking/node/cookie"
 )
 
-// Each handler learns which node has called it, whatever way the message has come.
+// Handlers for RPCs, lanes and plain HTTP must all see the caller's identity.
 func TestHandlersKnowCaller(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		for incarnation := range uint64(3) {
@@ -77,13 +77,12 @@ func TestHandlersKnowCaller(t *testing.T) {
 	})
 }
 
-// Calls, pushes and new connections arrive while the server ends. Each caller gets exactly one answer, and Serve
-// returns only after all handlers have returned.
+// When the server shuts down under load, no caller may hang, and Serve must wait for every running handler.
 func TestServeEndsDuringCalls(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		for round := range 4 {
 			var running atomic.Int32
-			work := func(context.Context) error { // ignores the end of the context, as a write to a disk does
+			work := func(context.Context) error { // ignores cancellation, as a disk write does
 				running.Add(1)
 				time.Sleep(7 * time.Millisecond)
 				running.Add(-1)
@@ -126,7 +125,7 @@ func TestServeEndsDuringCalls(t *testing.T) {
 	})
 }
 
-// While Wait runs, new requests are ignored, and the old ones finish.
+// Wait must let in-flight requests finish, and keep new ones from reaching the handler.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d Drain
@@ -154,7 +153,7 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// A malformed message or a refusing handler ends a lane. The server counts only the malformed messages as refused.
+// A malformed message or a handler error must close the lane, but only the former may be reported as a refusal.
 func TestLanesWithFaults(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		pushed := 0
@@ -210,8 +209,8 @@ func TestLanesWithFaults(t *testing.T) {
 	})
 }
 
-// The server reports each caller whose cookie or cluster differs, and each caller with a replaced cookie. The latter
-// learns when and where the cookie was replaced.
+// The server must reject and report callers with an unknown cookie. If it serves the Retired protocol, it must also
+// report callers with a retired cookie, and tell them when and by whom it was replaced.
 func TestServerRefusesStrangers(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		ring := func(secret, name string) *cookie.Ring {
@@ -280,7 +279,8 @@ func TestServerRefusesStrangers(t *testing.T) {
 	})
 }
 
-// The HTTP server writes failed handshakes into its error log. Only those of strangers count as refused.
+// net/http reports failed handshakes only in its error log. TLS errors there must count as refusals, and other lines
+// must not.
 func TestErrorLog(t *testing.T) {
 	var s testServer
 	l := errorLog{slog.New(slog.DiscardHandler), &s}
@@ -299,7 +299,7 @@ func TestErrorLog(t *testing.T) {
 	}
 }
 
-// A request without a verified certificate reaches no handler.
+// A request without a verified certificate must not reach the handler.
 func TestRequestsWithoutIdentity(t *testing.T) {
 	h := withCaller(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the request reaches its handler") }))
 	for _, state := range []*tls.ConnectionState{nil, {}} {
@@ -311,7 +311,7 @@ func TestRequestsWithoutIdentity(t *testing.T) {
 	}
 }
 
-// A node may send the parts of a message slowly, but not too slowly. Between two messages, it may be silent for long.
+// laneTimeout must apply to pauses within a message, but not to idle time between messages.
 func TestSlowSenderOnLane(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		s.start(certify(t, "k", "gary", 1))
