@@ -11,10 +11,9 @@ import (
 	"parking/node/lab/testkit"
 )
 
-const next = "5ffa49192afa42ba" // the fingerprint of the next cookie
+const next = "5ffa49192afa42ba" // the new cookie's fingerprint
 
-// After ChangeCookie, List returns the node with the new fingerprint, and terminals can connect to its
-// socket. A node with the old cookie can claim the same name.
+// ChangeCookie must relist the node under the new fingerprint with a working socket, and free its name under the old cookie.
 func TestChangeCookie(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := reserve(t, dir, id("larry"))
@@ -89,7 +88,7 @@ func TestChangeCookie(t *testing.T) {
 	}
 }
 
-// If a node with the new cookie already uses the name, ChangeCookie changes nothing.
+// If the name is already taken under the new cookie, ChangeCookie must fail and change nothing.
 func TestChangeCookieToTakenName(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := reserve(t, dir, id("larry"))

@@ -9,7 +9,7 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// CIFS and FUSE may interrupt any call. Here they interrupt each one once.
+// On CIFS and FUSE, any system call may fail with EINTR and must be retried. Here every first attempt does.
 func TestInterruptedCalls(t *testing.T) {
 	larry := id("larry")
 	lock := filepath.Base(pathsOf("", larry.fileStem()).lock)
@@ -35,7 +35,7 @@ func TestInterruptedCalls(t *testing.T) {
 	})
 }
 
-// CIFS and FUSE write a file when it is closed, so they may interrupt close too.
+// CIFS and FUSE flush a file on close, so close can fail with EINTR too.
 func TestInterruptedClose(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"close"}, Error: "EINTR", When: "1", Files: []string{"larry.tmp"}}
 	fulldisk.Inject(t, fault, func(dir string) {

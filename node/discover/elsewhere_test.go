@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Peek reports only nodes that listen, leaves the files of dead ones alone, and ignores another user's directory.
+// Peek must report only nodes that are listening, leave dead nodes' files alone, and ignore another user's directory.
 func TestPeek(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	larry, gary := reserve(t, dir, id("larry")), reserve(t, dir, id("gary"))

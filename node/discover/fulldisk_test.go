@@ -10,17 +10,17 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// If the disk is full, the entry of a node stays as it was.
+// A full disk must leave a node's existing entry intact.
 func TestEntryOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "larry.json", func(path string) error {
 		if err := ReplaceFile(path, path+".tmp", []byte("{}")); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // the callers name the directory
+			return fmt.Errorf("%s: %w", path, err) // real callers add the directory to the error
 		}
 		return nil
 	}, fulldisk.Close, fulldisk.Rename)
 }
 
-// A node cannot start while the disk is full, and says so. Then it starts under the same name.
+// On a full disk, reserving and publishing must fail with a clear error, and succeed under the same name once space is freed.
 func TestClaimOnFullDisk(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		dir, id := filepath.Join(d.Dir, "parking"), ID{Cluster: "parking", Name: "larry", Fingerprint: strings.Repeat("0", 16)}

@@ -12,14 +12,14 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// If there are too many port files, List removes the oldest ones.
+// Beyond maxPorts port files, List must remove the oldest.
 func TestListKeepsLatestPorts(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	reserve(t, dir, id("larry")) // creates the directory
 	const extra = 20
 	node := func(i int) paths { return pathsOf(dir, id(fmt.Sprintf("node-%d", i)).fileStem()) }
 	now := time.Now()
-	for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(maxPorts + extra) { // nodes with higher numbers have died later
+	for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(maxPorts + extra) { // higher numbers died more recently
 		p := node(i)
 		died := now.Add(time.Duration(i-maxPorts-extra) * time.Second)
 		if err := os.WriteFile(p.port, []byte("7946\n"), 0o600); err != nil {
@@ -39,7 +39,7 @@ func TestListKeepsLatestPorts(t *testing.T) {
 	}
 }
 
-// If a node has too many retired cookies for its entry, the entry has only the latest ones.
+// An entry must keep only the latest maxRetired retired cookies.
 func TestEntryHasLatestRetiredCookies(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
@@ -58,7 +58,7 @@ func TestEntryHasLatestRetiredCookies(t *testing.T) {
 	}
 }
 
-// A claim gets the port of the process that was killed last, not the port of an earlier process.
+// After repeated kills, a reservation must get the most recent process's port, not an earlier one's.
 func TestPortOfKilledProcess(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	for port := 7946; port < 7950; port++ {

@@ -38,12 +38,12 @@ func TestListRemovesKilledNode(t *testing.T) {
 	}
 }
 
-// If a killed node starts again, it removes the files of its former process, even if no node has called List.
+// A restarted node must clean up after its killed predecessor, even if nobody has called List in between.
 func TestKilledNodeReturns(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	for range 3 {
 		larry := start(t, nil, "node", dir, "larry")
-		if got := larry.readLine(t); got != "published" { // larry can listen only if the path of its socket is free
+		if got := larry.readLine(t); got != "published" { // listening fails if the stale socket is still there
 			t.Fatal(got)
 		}
 		larry.kill()
@@ -70,7 +70,7 @@ func TestNodeKilledBeforePublish(t *testing.T) {
 		t.Errorf("files while it starts: %q, want its lock", got)
 	}
 	larry.kill()
-	// A node may be killed before it has written its process ID.
+	// A node may be killed before it writes its PID.
 	if err := os.WriteFile(pathsOf(dir, id("moe").fileStem()).lock, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestNodeKilledBeforePublish(t *testing.T) {
 	}
 }
 
-// List always returns all live nodes, while other nodes start, stop and get killed.
+// List must never miss a live node while others start, stop and are killed.
 func TestLiveNodesStayListed(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	var live []string
@@ -96,7 +96,7 @@ func TestLiveNodesStayListed(t *testing.T) {
 	var done atomic.Bool
 	go func() {
 		defer done.Store(true)
-		for _, p := range storm { // kills each process at a random moment
+		for _, p := range storm { // kill each process at an arbitrary point in its loop
 			if line, err := p.out.ReadString('\n'); line != "once more\n" {
 				t.Errorf("storm process: %q, %v", line, err)
 			}
@@ -139,8 +139,8 @@ func TestLiveNodesStayListed(t *testing.T) {
 	}
 }
 
-// List locks the lock file of a dead node for a moment. A claim of the name at that moment must succeed, and
-// List must not remove the files of the new process.
+// List briefly takes a dead node's lock. Reserving that name concurrently must still succeed, and List must not remove
+// the new owner's files.
 func TestClaimDuringList(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	var done atomic.Bool
@@ -172,7 +172,7 @@ func TestClaimDuringList(t *testing.T) {
 	})
 }
 
-// If two nodes start at the same moment, at least one of them lists the other.
+// Of any two nodes that start concurrently, at least one must see the other.
 func TestSimultaneousStarts(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	const n = 12
@@ -197,7 +197,7 @@ func TestSimultaneousStarts(t *testing.T) {
 	}
 }
 
-// writeDeadNode writes the files of a dead node.
+// writeDeadNode writes the files that a killed node could leave behind, including a partial temporary file.
 func writeDeadNode(t *testing.T, dir, name string, port int) paths {
 	t.Helper()
 	p := pathsOf(dir, id(name).fileStem())
@@ -248,7 +248,7 @@ func TestPortIsKeptForOneDay(t *testing.T) {
 	}
 }
 
-// List neither removes the files of other programs nor blocks on them, and still finds the live nodes.
+// List must neither remove nor block on other programs' files, and must still find the live nodes.
 func TestListLeavesForeignFilesAlone(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	outside := filepath.Join(t.TempDir(), "precious")
@@ -309,7 +309,7 @@ func TestListLeavesForeignFilesAlone(t *testing.T) {
 	}
 }
 
-// A claim replaces malformed files at the node's own paths, and does not follow links there.
+// A node must replace malformed files at its own paths, without following symlinks there.
 func TestClaimReplacesMalformedFiles(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	p := pathsOf(dir, id("larry").fileStem())

@@ -12,8 +12,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// If somebody removes the lock file after a process has opened it, the process must not get the lock. Another
-// process may already have locked the new file.
+// Locking must fail if the file was removed after being opened, because another process may already hold the lock on
+// its replacement.
 func TestLockOfRemovedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
 	early, err := os.Create(path)
@@ -65,7 +65,7 @@ func TestLockHasOneHolder(t *testing.T) {
 	})
 }
 
-// tryLock and readFile neither block on a pipe nor follow a link. readFile refuses large files.
+// tryLock and readFile must neither block on a FIFO nor follow a symlink, and readFile must refuse oversized files.
 func TestUnusualFilesAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -95,8 +95,8 @@ func TestUnusualFilesAreRefused(t *testing.T) {
 	}
 }
 
-// A stopped process that holds the lock of the directory does not keep other nodes from starting, ending and finding
-// each other.
+// A suspended process that holds the directory lock must not prevent other nodes from starting, exiting or finding each
+// other.
 func TestStoppedProcessHoldsLock(t *testing.T) {
 	testkit.NeedsLong(t, "waits for timeouts in real time")
 	dir := testkit.ShortDir(t)
@@ -123,7 +123,6 @@ func TestStoppedProcessHoldsLock(t *testing.T) {
 	}
 }
 
-// WithLock holds the lock of the directory while the function runs.
 func TestWithLock(t *testing.T) {
 	dir := t.TempDir()
 	want := errors.New("the function's error")

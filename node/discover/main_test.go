@@ -15,12 +15,12 @@ import (
 	"go.uber.org/goleak"
 )
 
-const home = "05dd294a383e66b9" // the fingerprint of the cookie in these tests
+const home = "05dd294a383e66b9" // fingerprint of the tests' default cookie
 
 func id(name string) ID { return ID{Name: name, Cluster: "parking", Fingerprint: home} }
 
-// Tests start this binary again as another node. This node waits until its standard input is closed, claims a
-// name and prints the result. Then it runs until the test ends or kills it.
+// TestMain lets tests re-execute the binary as another node. The child waits for EOF on stdin, plays its role and
+// prints the result. It then lingers until it is killed or the test ends.
 func TestMain(m *testing.M) {
 	if role := os.Getenv("DISCOVER_TEST_ROLE"); role != "" {
 		io.Copy(io.Discard, os.Stdin)
@@ -31,12 +31,11 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// claims keeps references to all claims of this process, so that the garbage collector does not free their
-// names.
+// claims keeps reservations reachable, so that the garbage collector doesn't close their lock files.
 var claims []*Reservation
 
 func runRole(role, dir, name string) string {
-	if role == "storm" { // claims and releases the name for ever
+	if role == "storm" { // reserve and release the name in an endless loop
 		for {
 			c, err := ReserveName(dir, id(name))
 			if err == nil {
@@ -76,14 +75,14 @@ func runRole(role, dir, name string) string {
 	return "published"
 }
 
-// A process runs a copy of the test binary as another node.
+// A process is a copy of the test binary acting as another node.
 type process struct {
 	*exec.Cmd
 	out *bufio.Reader
 }
 
-// start starts a process. If gate is not nil, the process waits until the test closes gate. The process is
-// killed at the end of the test.
+// start runs a child in the given role, and kills it when the test ends. If gate isn't nil, the child first waits for
+// EOF on it.
 func start(t *testing.T, gate *os.File, role, dir, name string) process {
 	t.Helper()
 	running, hold, err := os.Pipe()
@@ -109,7 +108,6 @@ func start(t *testing.T, gate *os.File, role, dir, name string) process {
 	return p
 }
 
-// readLine returns the next line that the process prints.
 func (p process) readLine(t *testing.T) string {
 	t.Helper()
 	line, err := p.out.ReadString('\n')
@@ -119,13 +117,12 @@ func (p process) readLine(t *testing.T) string {
 	return strings.TrimSpace(line)
 }
 
-// kill sends SIGKILL and waits for the end of the process.
 func (p process) kill() {
 	p.Process.Kill()
 	p.Wait()
 }
 
-// claim claims a free name.
+// reserve reserves a name until the test ends.
 func reserve(t testing.TB, dir string, id ID) *Reservation {
 	t.Helper()
 	c, err := ReserveName(dir, id)
@@ -136,7 +133,7 @@ func reserve(t testing.TB, dir string, id ID) *Reservation {
 	return c
 }
 
-// publish claims a name and publishes addr.
+// publish is like reserve, but also publishes addr.
 func publish(t testing.TB, dir string, id ID, addr string) *Reservation {
 	t.Helper()
 	c := reserve(t, dir, id)
@@ -146,7 +143,7 @@ func publish(t testing.TB, dir string, id ID, addr string) *Reservation {
 	return c
 }
 
-// listedNames returns the names of the nodes that List returns, separated by blanks.
+// listedNames returns the names from List, separated by spaces.
 func listedNames(t testing.TB, dir string) string {
 	t.Helper()
 	entries, err := List(dir)
@@ -160,7 +157,7 @@ func listedNames(t testing.TB, dir string) string {
 	return strings.Join(names, " ")
 }
 
-// fileExtensions returns the extensions of the files in dir, separated by blanks.
+// fileExtensions returns the extensions of the files in dir, separated by spaces.
 func fileExtensions(t testing.TB, dir string) string {
 	t.Helper()
 	found, err := os.ReadDir(dir)

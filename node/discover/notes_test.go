@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A note stays until a node removes it, or until its process has ended. Other files in the directory do not count.
+// A note must last until it is removed or its process has exited. Unrelated files in the directory must be ignored.
 func TestNotes(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	r, err := ReserveName(dir, ID{Name: "larry", Cluster: "parking", Fingerprint: "0123456789abcdef"})
@@ -42,7 +42,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// The note about a process without an entry stays for as long as its process ID is in use.
+// A note about a process that has no entry must be kept for as long as its PID is in use.
 func TestNoteOfUnlistedProcess(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	const exists, exited = "0000000000000001-pause", "0000000000000002-pause"

@@ -11,10 +11,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// stranger is the ID of another user.
+// stranger is another user's UID.
 const stranger = 12345
 
-// dirWithMode returns a new directory with exactly this mode.
+// dirWithMode returns a new directory with exactly this mode, regardless of the umask.
 func dirWithMode(t *testing.T, mode fs.FileMode) string {
 	t.Helper()
 	dir := testkit.ShortDir(t)
@@ -24,7 +24,7 @@ func dirWithMode(t *testing.T, mode fs.FileMode) string {
 	return dir
 }
 
-// giveAway gives a file to another user, or skips the test.
+// giveAway chowns a file to stranger, or skips the test if it can't.
 func giveAway(t *testing.T, path string) {
 	t.Helper()
 	testkit.GiveAway(t, path, stranger, -1)
@@ -49,7 +49,7 @@ func TestOthersCannotReplaceFiles(t *testing.T) {
 	}
 }
 
-// A node works in the directory of another user, as root does in the image, but cannot protect it.
+// A node must be able to use another user's directory, as root does in the container image, but must leave its mode alone.
 func TestDirOfAnotherUser(t *testing.T) {
 	dir := dirWithMode(t, 0o777)
 	giveAway(t, dir)
@@ -74,7 +74,7 @@ func TestSubdirectoryOfAnotherUser(t *testing.T) {
 			t.Errorf("ReserveName when %s is another user's symlink: got %v, want an error containing %q", name, err, want)
 		}
 
-		// The nodes of that user have created the directory.
+		// A real directory, as that user's own nodes would create, is allowed but counts as exposed.
 		if err := errors.Join(os.Remove(filepath.Join(dir, name)), os.Mkdir(filepath.Join(dir, name), 0o700)); err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func TestSubdirectoryOfAnotherUser(t *testing.T) {
 	}
 }
 
-// No terminal connects to a socket that another user has put in the place of a node's.
+// List must skip a node whose socket belongs to another user, so that no terminal connects to it.
 func TestSocketOfAnotherUser(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	larry := reserve(t, dir, id("larry"))

@@ -10,10 +10,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// socketExists is an argument for Refresh. It reports that the socket exists and needs no renewal.
+// socketExists is a Refresh callback for a socket that needs no repair.
 func socketExists(string) (bool, error) { return false, nil }
 
-// If a cleaner removes the files of a live node, the next Refresh restores them, and the node keeps its name.
+// If a tmp cleaner removes a live node's files, Refresh must restore them so that the node keeps its name.
 func TestRefreshRestoresFiles(t *testing.T) {
 	for what, remove := range map[string]func(dir string) error{
 		"all files": func(dir string) error {
@@ -55,7 +55,7 @@ func TestRefreshRestoresFiles(t *testing.T) {
 	}
 }
 
-// Refresh does not touch the files of another process that has claimed the name meanwhile.
+// If another process has taken the name in the meantime, Refresh must leave its files alone.
 func TestRefreshOfTakenName(t *testing.T) {
 	dir := filepath.Join(testkit.ShortDir(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")
@@ -72,7 +72,7 @@ func TestRefreshOfTakenName(t *testing.T) {
 	}
 }
 
-// Refresh updates the times of the files, so that programs that remove old files do not remove them.
+// Refresh must touch the node's files so that tmp cleaners don't expire them.
 func TestRefreshUpdatesTimes(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")

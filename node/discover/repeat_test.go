@@ -13,11 +13,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// changedID returns larry's ID after the n-th change of the cookie.
+// changedID returns larry's ID after the nth cookie change.
 func changedID(n int) ID { return ID{"larry", "parking", fmt.Sprintf("%016x", n)} }
 
-// However often a node changes its cookie, the directory has one entry, one lock and one socket for it. Terminals reach
-// the node at its present socket.
+// However often a node changes its cookie, it must have exactly one entry, one lock and one working socket.
 func TestCookieChangesAgainAndAgain(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
@@ -30,7 +29,7 @@ func TestCookieChangesAgainAndAgain(t *testing.T) {
 	for n := range maxRetired + 3 {
 		next := changedID(n)
 		retired = append(retired, fmt.Sprintf("%016x", 100+n))
-		for range 2 { // the second call changes nothing
+		for range 2 { // the second call must be a no-op
 			if err := c.ChangeCookie(next.Fingerprint, retired); err != nil {
 				t.Fatal(err)
 			}
@@ -65,14 +64,13 @@ func TestCookieChangesAgainAndAgain(t *testing.T) {
 		if _, err := ReserveName(dir, next); !errors.Is(err, ErrNameTaken) {
 			t.Errorf("after change %d, another process can claim the name: %v", n, err)
 		}
-		if err := reserve(t, dir, id("larry")).Release(); err != nil { // the name with the first cookie is free
+		if err := reserve(t, dir, id("larry")).Release(); err != nil { // the name must be free under the original cookie
 			t.Fatal(err)
 		}
 	}
 }
 
-// If a change of the cookie fails, the node keeps its entry, and the name with the new cookie stays free. Later the
-// change succeeds.
+// A failed cookie change must keep the old entry and leave the name free under the new cookie, so that a retry can succeed.
 func TestFailedChangeOfCookie(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
@@ -82,7 +80,7 @@ func TestFailedChangeOfCookie(t *testing.T) {
 	}
 	defer listener.Close()
 	next := changedID(1)
-	obstacle := pathsOf(dir, next.fileStem()).socket // a directory in place of the new socket
+	obstacle := pathsOf(dir, next.fileStem()).socket // a directory here blocks the socket's move
 	for range 2 {
 		if err := os.MkdirAll(filepath.Join(obstacle, "x"), 0o700); err != nil {
 			t.Fatal(err)
@@ -115,7 +113,7 @@ func TestFailedChangeOfCookie(t *testing.T) {
 	}
 }
 
-// One call of List removes a limited number of dead nodes, and the next calls remove the others.
+// Each call to List must prune at most maxPruned dead nodes, leaving the rest to later calls.
 func TestEachListRemovesSomeDeadNodes(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	const dead = 2*maxPruned + 1

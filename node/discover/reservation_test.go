@@ -89,7 +89,7 @@ func TestNameTaken(t *testing.T) {
 	}
 	refused("larry is already running at 127.0.0.1:7946 (process " + strconv.Itoa(os.Getpid()) + ")")
 
-	// A node of another cluster or with another cookie may have the same name.
+	// Names are unique only within a cluster and cookie.
 	publish(t, dir, ID{"larry", "garage", home}, "127.0.0.1:2")
 	publish(t, dir, ID{"larry", "parking", "ffffffffffffffff"}, "127.0.0.1:3")
 	if got := listedNames(t, dir); got != "larry larry larry" {
@@ -120,8 +120,8 @@ func TestMalformedClaims(t *testing.T) {
 	}
 }
 
-// A node with the longest possible name can listen at its socket. If the directory makes the path of the
-// socket too long, ReserveName returns an error that says so.
+// The longest name in the longest allowed directory must still give a usable socket path. A longer directory must get a
+// clear error.
 func TestSocketPathLength(t *testing.T) {
 	base := testkit.ShortDir(t)
 	name := strings.Repeat("n", 32)
@@ -148,7 +148,7 @@ func TestTwentyProcessesClaimOneName(t *testing.T) {
 		all = append(all, start(t, gate, "node", dir, "larry"))
 	}
 	gate.Close()
-	open.Close() // now all processes claim the name
+	open.Close() // release all the processes together
 	results := make(map[string]int)
 	for _, p := range all {
 		results[p.readLine(t)]++
@@ -161,7 +161,6 @@ func TestTwentyProcessesClaimOneName(t *testing.T) {
 	}
 }
 
-// A name never has two reservations at the same time.
 func TestNameHasOneHolder(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	var holder sync.Mutex
@@ -189,7 +188,7 @@ func TestNameHasOneHolder(t *testing.T) {
 	})
 }
 
-// runTogether calls run in n goroutines at the same time, and waits until all have returned.
+// runTogether releases n goroutines at the same moment and waits for them all.
 func runTogether(n int, run func(i int)) {
 	var group sync.WaitGroup
 	gate := make(chan struct{})
@@ -200,8 +199,8 @@ func runTogether(n int, run func(i int)) {
 	group.Wait()
 }
 
-// If somebody removes the directory, another process can claim the same name. The old reservation then does not
-// change the files of that process.
+// If the directory is removed, another process can reserve the same name. The old reservation must then leave that
+// process's files alone.
 func TestClaimInRemovedDirectory(t *testing.T) {
 	dir := filepath.Join(testkit.ShortDir(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")

@@ -59,7 +59,7 @@ func TestUnusableRuntimeDir(t *testing.T) {
 	}
 	for _, dir := range unusable {
 		_, err := RuntimeDir(dir, "")
-		if err == nil { // RuntimeDir accepts a missing directory, which ReserveName then cannot create
+		if err == nil { // RuntimeDir accepts a missing directory; creating it must then fail
 			_, err = ReserveName(dir, id("larry"))
 		}
 		if !errors.Is(err, ErrRuntimeDir) || !strings.Contains(err.Error(), "PARKING_RUNTIME_DIR") || strings.Contains(err.Error(), "\n") {
@@ -71,7 +71,7 @@ func TestUnusableRuntimeDir(t *testing.T) {
 	}
 }
 
-// The directory in /tmp must belong to this user and be closed to others.
+// The default directory in /tmp must be a real directory that only its owner can access.
 func TestCheckPrivate(t *testing.T) {
 	base := t.TempDir()
 	at := func(name string) string { return filepath.Join(base, name) }
@@ -99,7 +99,7 @@ func TestDirOfAnotherUserIsNoDefault(t *testing.T) {
 	if checkPrivate(dir) == nil {
 		t.Error("the directory counts as private")
 	}
-	// After su, for example, XDG_RUNTIME_DIR may be the directory of another user.
+	// XDG_RUNTIME_DIR can belong to another user, for example after su.
 	if got, err := RuntimeDir("", dir); err != nil || got != defaultDir() {
 		t.Errorf("with another user's XDG_RUNTIME_DIR: %s, %v", got, err)
 	}

@@ -17,8 +17,7 @@ import (
 	"parking/node/discover/dns/dnstest"
 )
 
-// If a name server is silent or fails, the resolver asks the next one. If the first server answers that the
-// name does not exist, the resolver asks no other server.
+// If a name server is silent or fails, the resolver must try the next. A "no such name" from the first server is final.
 func TestNextServer(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -58,8 +57,8 @@ func TestNextServer(t *testing.T) {
 	}
 }
 
-// The resolver waits for a slow first server, even if a fast second server answers that the name does not
-// exist. Only the first server may know the names of a private network.
+// A quick "no such name" from the second server must not beat a slow answer from the first, which may be the only one
+// that knows a private network's names.
 func TestSlowFirstServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		private := netip.MustParseAddrPort("10.0.0.1:7946")
@@ -94,7 +93,7 @@ func TestOtherServers(t *testing.T) {
 	}
 }
 
-// Lookup finds the names of this host without a name server.
+// Lookup must resolve localhost, which needs no name server.
 func TestLookup(t *testing.T) {
 	got, err := dns.Lookup(t.Context(), "localhost")
 	if err != nil {

@@ -20,7 +20,6 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// resolver returns a resolver for name that asks the server s.
 func resolver(t *testing.T, s *dnstest.Server, name string) *dns.Resolver {
 	t.Helper()
 	r, err := dns.New(name, s.Addr)
@@ -66,8 +65,8 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// Seeds returns each address once, sorted. A failure for IPv4 or IPv6 does not hide the other addresses, and
-// a missing SRV target does not hide the other targets.
+// Seeds must return sorted, deduplicated addresses. A failure for one IP version or one SRV target must not hide the
+// other results.
 func TestSeeds(t *testing.T) {
 	t.Parallel()
 	records := []string{
@@ -108,7 +107,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// The error of Seeds is one line with the name and the reason.
+// An error from Seeds must be one line that gives the name and the cause.
 func TestSeedsErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -138,8 +137,7 @@ func TestSeedsErrors(t *testing.T) {
 	}
 }
 
-// The resolver repeats a truncated query over TCP, and draws MaxAddrs random addresses from a very large
-// answer.
+// A truncated response must be retried over TCP, and a very large one reduced to a random sample of MaxAddrs addresses.
 func TestLargeAnswers(t *testing.T) {
 	t.Parallel()
 	s := dnstest.Start(t)
@@ -170,7 +168,7 @@ func TestLargeAnswers(t *testing.T) {
 	}
 }
 
-// Seeds returns an error soon if the only name server refuses connections.
+// Seeds must fail rather than hang if the only name server refuses connections.
 func TestRefusedConnection(t *testing.T) {
 	r, _ := dns.New("lot.test", "127.0.0.1:1")
 	begin := time.Now()
@@ -182,7 +180,7 @@ func TestRefusedConnection(t *testing.T) {
 	}
 }
 
-// A resolver follows the changes of its name, also after errors: each call returns only what the server answers now.
+// Seeds must cache neither results nor errors.
 func TestSeedsFollowChanges(t *testing.T) {
 	t.Parallel()
 	s := dnstest.Start(t)
