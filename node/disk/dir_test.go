@@ -18,7 +18,7 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// openDir opens a journal in a real directory. The test closes the directory at its end.
+// openDir opens a journal in a real directory, which is closed when the test ends.
 func openDir(t *testing.T, path string) (*Dir, *Journal) {
 	t.Helper()
 	dir, err := OpenDir(path)
@@ -30,7 +30,7 @@ func openDir(t *testing.T, path string) (*Dir, *Journal) {
 	return dir, j
 }
 
-// wantLine fails the test unless err is one line with all parts.
+// wantLine fails the test unless err is a single line containing every part.
 func wantLine(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
@@ -47,7 +47,7 @@ func TestBadDirectories(t *testing.T) {
 	segment, snapshot := fileName(2, segmentExt), fileName(2, snapshotExt)
 	for name, c := range map[string]struct {
 		file   string
-		change func([]byte) []byte // nil: the test removes the file
+		change func([]byte) []byte // nil removes the file
 		want   string
 	}{
 		"newer version":  {formatFile, func([]byte) []byte { return []byte("parking data 2\nanything else\n") }, "(format 2, but this version reads only format 1); upgrade parking"},
@@ -83,7 +83,7 @@ func TestBadDirectories(t *testing.T) {
 	}
 }
 
-// Open drops an unfinished last record, and reports this once. The journal appends new records in its place.
+// Open must drop a torn last record and report it only once. New records must take its place.
 func TestTornWrite(t *testing.T) {
 	dir, j := openDir(t, t.TempDir())
 	fill(t, j, 1, 2)
@@ -102,11 +102,12 @@ func TestTornWrite(t *testing.T) {
 	}
 }
 
-// Open reports a segment that may have lost records. With RefusesShort, it refuses one that no crash could have left.
+// Open must report a segment that may have lost records. With RefusesShort, it must refuse one that no crash could have
+// produced.
 func TestShortSegment(t *testing.T) {
 	const refused, reported, opened, block = "refused", "reported", "opened", mapped.GrowthSize
 	for name, c := range map[string]struct {
-		last int // the size of the last record, which is not synced, and follows about 8,000 bytes
+		last int // size of the final, unsynced record, which follows about 8,000 bytes
 		size func(end int) int
 		want string
 	}{
@@ -165,7 +166,8 @@ func TestTwoUsersOfOneDirectory(t *testing.T) {
 	openDir(t, dir.path)
 }
 
-// A node on another computer holds only the lock on the file, and a node of an earlier release only that on the directory.
+// Either lock alone must keep a second process out. A node on another machine holds only the file lock, and an earlier
+// release takes only the directory lock.
 func TestEachLockExcludes(t *testing.T) {
 	for _, name := range []string{lockFile, "."} {
 		dir, _ := openDir(t, t.TempDir())
@@ -186,8 +188,8 @@ func TestEachLockExcludes(t *testing.T) {
 	}
 }
 
-// A directory of an earlier release gets its lock file with the first change. So a refusal leaves it as it is, and of two
-// computers that open it at once, only one changes it.
+// An earlier release's directory has no lock file until its first write. A refused Open must therefore leave it
+// untouched, and if two machines open it concurrently, only one may write.
 func TestDirectoryWithoutLockFile(t *testing.T) {
 	dir, j := openDir(t, t.TempDir())
 	fill(t, j, 1, 1)
@@ -225,7 +227,7 @@ func TestDirectoryTakenAway(t *testing.T) {
 	wantLine(t, j.Sync(), dir.path, "it was removed")
 }
 
-// A write to mapped memory beyond the end of a file causes a signal, which must not kill the process.
+// Writing to a mapping past the end of a truncated file raises SIGBUS, which must not kill the process.
 func TestSegmentShortenedFromOutside(t *testing.T) {
 	for _, awaitsWrites := range []bool{false, true} {
 		dir, j := openDir(t, t.TempDir())
@@ -237,7 +239,8 @@ func TestSegmentShortenedFromOutside(t *testing.T) {
 	}
 }
 
-// A full disk stops the journal while it appends, and while it writes a snapshot. All synced records remain.
+// Running out of space during an append, snapshot or sync must stop the journal with a clear error. After a failed
+// append or snapshot, every accepted record must be recoverable.
 func TestFullDisk(t *testing.T) {
 	for _, failing := range []string{"append", "snapshot", "sync"} {
 		t.Run(failing, func(t *testing.T) {
@@ -258,7 +261,7 @@ func TestFullDisk(t *testing.T) {
 					_ = j.Append(numberRecord('+', 4))
 				}
 				if wantLine(t, j.Close(), dir.path, "no space left on device; free some space"); failing == "sync" {
-					return // this process can never sync again
+					return // the injected sync failure can't be undone
 				}
 				d.Free()
 				if _, got := mustOpen(t, dir); got != count {

@@ -10,7 +10,7 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// CIFS and FUSE may interrupt any call. Here they interrupt each one once.
+// On CIFS and FUSE, any system call may fail with EINTR and must be retried. Here every first attempt does.
 func TestInterruptedCalls(t *testing.T) {
 	fault := fulldisk.Fault{
 		Calls: []string{"openat", "flock", "mmap", "pwrite64", "fsync", "fdatasync", "faccessat"},
@@ -30,7 +30,7 @@ func TestInterruptedCalls(t *testing.T) {
 	})
 }
 
-// A second fdatasync would succeed, although the first one may have dropped the data.
+// A retried fdatasync would succeed even though the failed one may have dropped the data.
 func TestFailedSyncIsNotRepeated(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"fdatasync"}, Error: "EIO", When: "1", Files: []string{fileName(1, segmentExt)}}
 	fulldisk.Inject(t, fault, func(path string) {
@@ -42,7 +42,8 @@ func TestFailedSyncIsNotRepeated(t *testing.T) {
 	})
 }
 
-// On a copy-on-write file system, the zeros in a segment reserve no space. The journal must still name the real cause.
+// On a copy-on-write file system, zero-filling a segment reserves no space. The journal must still report that the disk
+// is full.
 func TestFullBtrfs(t *testing.T) {
 	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) {
 		dir, j := openDir(t, filepath.Join(d.Dir, "larry"))
@@ -57,7 +58,8 @@ func TestFullBtrfs(t *testing.T) {
 	})
 }
 
-// File systems refuse a shared mapping with various errors. Other errors of mmap are not their fault.
+// File systems refuse shared mappings with various errnos. The advice must blame the file system for those, but not for
+// other mmap errors.
 func TestMappingFails(t *testing.T) {
 	refused := []string{"its file system refuses shared memory mappings", "; give --data a directory on another file system"}
 	for errno, want := range map[string][]string{
@@ -83,7 +85,8 @@ func TestMappingFails(t *testing.T) {
 	}
 }
 
-// Without locks on files, the lock on the directory keeps a second process out. Without any locks, the error says so.
+// If files can't be locked, the directory lock must still keep a second process out. If the directory can't be locked,
+// the error must say so.
 func TestFileSystemWithoutLocks(t *testing.T) {
 	for _, errno := range []string{"ENOLCK", "ENOSYS", "EOPNOTSUPP"} {
 		fault := func(file string) fulldisk.Fault {

@@ -18,12 +18,13 @@ import (
 
 var seedFlag = flag.Uint64("seed", 0, "the seed of TestCrashes; 0: see testkit.Seed")
 
-// The tests store a count. A record of the kind '+' has the next number, and a snapshot has the last one.
+// numberRecord encodes the counter that these tests store. A '+' record holds the next value and a '=' record is a
+// snapshot. Padding varies the size.
 func numberRecord(kind byte, n int) Record {
 	return Record{kind, fmt.Appendf(nil, "%d %s", n, strings.Repeat("x", n*37%700))}
 }
 
-// open opens a journal, and returns the count in it.
+// open opens a journal and replays its records to recover the counter.
 func open(fs FS) (j *Journal, count int, err error) {
 	j, records, err := Open(Config{FS: fs, Cluster: "parking", Node: "larry", Ledger: "crdt", SegmentSize: 4000})
 	for i, r := range records {
@@ -47,7 +48,7 @@ func mustOpen(t *testing.T, fs FS) (*Journal, int) {
 
 func compact(j *Journal, count int) { j.Compact(slices.Values([]Record{numberRecord('=', count)})) }
 
-// fill appends the numbers from first to last, and syncs each of them.
+// fill appends the numbers first through last, syncing after each.
 func fill(t *testing.T, j *Journal, first, last int) {
 	t.Helper()
 	for n := first; n <= last; n++ {
@@ -57,9 +58,8 @@ func fill(t *testing.T, j *Journal, first, last int) {
 	}
 }
 
-// A process appends, syncs and compacts, until it dies, the power fails, or a sync fails. Then the next process goes
-// on. It must find each record that an earlier process has synced or read. If only the process has died, the next one
-// must also find the unsynced records.
+// Successive processes append, sync and compact until a kill, a power cut or a failed sync. Each must recover every
+// record that an earlier one synced or read, and after a mere kill, the unsynced ones too.
 func TestCrashes(t *testing.T) {
 	seed := testkit.SeedFrom(t, *seedFlag)
 	t.Logf("-seed=%d", seed)
@@ -72,10 +72,10 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
-// runUntilCrash uses a journal, and crashes at a random sync. wanted is the lowest count that the journal may have. It
-// returns the disk after the crash, and the lowest count that the next process may find.
+// runUntilCrash opens a journal, which must hold a count of at least wanted, and uses it until a crash at a random
+// sync. It returns the disk after the crash and the next process's minimum count.
 func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Memory, nextWanted int) {
-	var mu sync.Mutex // guards the variables that the goroutine of a snapshot uses, too
+	var mu sync.Mutex // guards variables shared with the snapshot goroutine
 	syncs, kind, cut := 1+r.IntN(25), r.IntN(3), rand.New(rand.NewPCG(r.Uint64(), 0))
 	safe, appended := wanted, wanted
 	fs.BeforeSync = func() error {
@@ -85,7 +85,7 @@ func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Me
 		case syncs != 0:
 		case kind == 0:
 			next, nextWanted = fs.AfterPowerCut(cut), safe
-		case kind == 1: // the next process finds all records, but a power cut may come before it syncs them
+		case kind == 1: // a kill loses nothing, but a later power cut can still lose unsynced records
 			next, nextWanted = fs.AfterKill(), safe
 			probe := next.AfterKill()
 			probe.BeforeSync = nil
@@ -101,8 +101,8 @@ func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Me
 	if err == nil && count < wanted || err != nil && !errors.Is(err, syscall.EIO) {
 		t.Fatalf("the count is %d, want at least %d: %v", count, wanted, err)
 	}
-	isSynced := true // Open syncs all records that it has found
-	// goOn updates appended and safe. It returns false after the crash.
+	isSynced := true // Open syncs the records it recovers
+	// goOn updates appended and safe, and reports whether the crash is still to come.
 	goOn := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
@@ -132,7 +132,7 @@ func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Me
 	return next, nextWanted
 }
 
-// After a failed sync, the journal refuses everything, although the next sync would succeed.
+// After a failed sync, every operation must fail, even though another sync would succeed.
 func TestFailedSyncIsFinal(t *testing.T) {
 	fs := new(Memory)
 	j, _ := mustOpen(t, fs)
@@ -150,7 +150,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	}
 }
 
-// files returns the content of all files.
+// files returns every file's contents, by name.
 func files(fs FS) map[string]string {
 	all := make(map[string]string)
 	names, _ := fs.Names()
@@ -161,8 +161,8 @@ func files(fs FS) map[string]string {
 	return all
 }
 
-// Open notices a flipped bit in any byte of any file, and changes nothing. The only exception is the very last record,
-// which just says that the others were synced.
+// Open must detect a flipped bit in any byte of any file, and leave the files untouched. It may overlook only harmless
+// flips, in the final sync marker or in the format file's newlines.
 func TestFlippedBits(t *testing.T) {
 	fs := new(Memory)
 	j, _ := mustOpen(t, fs)
@@ -188,7 +188,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// A snapshot keeps the files small, unless the lot itself is large.
+// Compaction must keep the files small, but must not be requested while the journal is smaller than the lot.
 func TestCompaction(t *testing.T) {
 	fs := new(Memory)
 	j, _ := mustOpen(t, fs)

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// A sync that hangs is an error after Timeout. But an hour in which the process does not run is no reason for it.
+// A hung sync must fail after Timeout, but time during which the process is suspended must not count.
 func TestHangingSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
 		j, _ := mustOpen(t, fs)
-		j.OnStall = func(time.Duration) { time.Sleep(time.Hour) } // stops the count of the time, as a pause does
+		j.OnStall = func(time.Duration) { time.Sleep(time.Hour) } // stalls the timeout's clock, like a suspended process
 		fs.BeforeSync = func() error { time.Sleep(time.Hour + 10*time.Second); return nil }
 		fill(t, j, 1, 1)
 		j.OnStall = nil
@@ -21,11 +21,11 @@ func TestHangingSync(t *testing.T) {
 		if err := errors.Join(j.Sync(), j.Close()); !errors.Is(err, errTimedOut) || time.Since(began) != j.Timeout {
 			t.Errorf("after %v, the error is %v", time.Since(began), err)
 		}
-		time.Sleep(2 * time.Hour) // the sync that has stayed behind ends
+		time.Sleep(2 * time.Hour) // let the abandoned sync finish
 	})
 }
 
-// Append does not wait for the syncs with which Compact begins a segment. Its record reaches the new segment.
+// Append must not block on the syncs that Compact makes to start a new segment, and its record must reach that segment.
 func TestAppendDuringCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
@@ -42,7 +42,7 @@ func TestAppendDuringCompaction(t *testing.T) {
 		if _, count := mustOpen(t, killed); count != 3 {
 			t.Errorf("the count is %d", count)
 		}
-		time.Sleep(time.Minute) // the snapshot is complete
+		time.Sleep(time.Minute) // let the snapshot finish
 	})
 }
 
@@ -54,12 +54,13 @@ func (f frozenFile) writeDirectly(b []byte, offset int64) (int, error) {
 	return f.WriteAt(b, offset)
 }
 
-// With AwaitsWrites, a write that hangs has the limits of a sync. If it ends after all, it stores its own record.
+// With AwaitsWrites, a hung write must warn and time out like a hung sync. If it completes later, it must store its own
+// record, not a later one.
 func TestHangingWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
 		j, _ := mustOpen(t, fs)
-		fill(t, j, 1, 18) // the next two records fit into the buffer
+		fill(t, j, 1, 18) // records 19 and 20 are small enough to reuse the buffer
 		var warned time.Duration
 		j.AwaitsWrites, j.file, j.OnStall = true, frozenFile{j.file}, func(d time.Duration) { warned = d }
 		began := time.Now()

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// The disk is really full, and each step fails alone. If this test can run, all tests with a full disk can run.
+// Fill must really fill the disk, and Fail must break only the chosen system call. If this test can run on a machine,
+// so can the other full-disk tests.
 func TestDisk(t *testing.T) {
 	for _, failing := range []Syscall{"", Sync, Close, Rename} {
 		t.Run("step "+string(failing), func(t *testing.T) {

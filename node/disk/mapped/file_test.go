@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// If the memory faults but the file takes a plain write, the bytes are written. So are bytes beyond the mapped part.
+// WriteAt must fall back to a plain write if the mapping faults, or if the write extends past the mapping.
 func TestWriteWithoutMemory(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
 	if err != nil {
