@@ -10,11 +10,11 @@ import (
 	"parking/node/event"
 )
 
-// Emit calls the functions of its own topic only, in the order in which Attach added them.
+// Emit must call only its own topic's listeners, in the order they were attached.
 func TestEmit(t *testing.T) {
 	var bus event.Bus
 	var got []int
-	bus.Merged.Emit(event.Merged{New: 1}) // before a function is attached
+	bus.Merged.Emit(event.Merged{New: 1}) // no listener yet
 	if bus.Merged.HasListeners() {
 		t.Error("HasListeners is true before a function is attached")
 	}
@@ -31,7 +31,7 @@ func TestEmit(t *testing.T) {
 	}
 }
 
-// Concurrent calls of Emit and Attach lose no event.
+// No event may be lost when Emit races with Attach.
 func TestConcurrentEmit(t *testing.T) {
 	var bus event.Bus
 	var mu sync.Mutex
@@ -56,11 +56,11 @@ func TestConcurrentEmit(t *testing.T) {
 	}
 }
 
-// Each change wakes those who wait for a change of the lot. Only some kinds of changes also wake the gate controller.
+// Every change must signal Changed, but only those that can affect gate placement may signal SiteChanged.
 func TestChangesWakeWaiters(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	check := func(name string, emit func(), wantSite bool) {
-		for range 2 { // the second event must wake them, too
+		for range 2 { // the signals must rearm
 			changed, site := bus.Changed.Next(), bus.SiteChanged.Next()
 			emit()
 			for i, c := range []struct {

@@ -2,14 +2,14 @@ package event
 
 import "testing"
 
-// received returns an event as a listener of the topic gets it.
+// received emits an event and returns it as a listener sees it.
 func received[E any](topic *Topic[E], emitted E) (got E) {
 	defer topic.Attach(func(e E) { got = e })()
 	topic.Emit(emitted)
 	return got
 }
 
-// Programs for the release 1d11378 read Lane and Served, which no emitter sets.
+// Programs written for release 1d11378 read Lane and Served. No emitter sets them, so the bus must fill them in.
 func TestLaneAndServed(t *testing.T) {
 	var bus Bus
 	for _, way := range []Way{Gossip, Fanout, Pull, State, Log, Answer} {
@@ -29,7 +29,7 @@ func TestLaneAndServed(t *testing.T) {
 	}
 }
 
-// Each change of the lot passes Emit.
+// Emit is on the path of every change to the lot.
 func TestEmitDoesNotAllocate(t *testing.T) {
 	var bus Bus
 	bus.Applied.Attach(func(Applied) {})
@@ -38,7 +38,8 @@ func TestEmitDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// Programs for one release listen to the fields, and those for the other one call On.
+// Depending on the release they were written for, programs use either the Bus's fields or On. Both must lead to the
+// same topic.
 func TestOnFindsFields(t *testing.T) {
 	if bus := new(Bus); On[Fault](bus) != &bus.Fault || On[Typed](bus) != &bus.Typed {
 		t.Error("On has made a second topic")

@@ -1,4 +1,3 @@
 package news
 
-// HasFollowers reports whether the feed passes events to a Follower.
 func (f *Feed) HasFollowers() bool { return f.followers.HasListeners() }

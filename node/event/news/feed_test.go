@@ -11,8 +11,8 @@ import (
 	"parking/node/event/news"
 )
 
-// The feed has the events that interest people. It omits what this node's own user has just
-// done, and what happened before the node was ready.
+// The feed must carry only events of interest to the user, omitting their own actions and anything from before the node
+// was ready.
 func TestFeedForPeople(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 1}
 	applied := func(way event.Way, c lot.Change) func(*event.Bus) {
@@ -26,7 +26,7 @@ func TestFeedForPeople(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		emit func(*event.Bus)
-		want news.Event // the expected event, without its time; zero if the feed should be empty
+		want news.Event // ignoring At; zero if the feed must be empty
 	}{
 		{"an entry at another node", applied(event.Gossip, entry),
 			news.Event{Kind: news.VehicleCame, Node: "gary", Plate: "A", Gate: 2}},
@@ -73,7 +73,7 @@ func TestFeedForPeople(t *testing.T) {
 			bus := event.NewBus(larry)
 			feed := news.NewFeed(bus)
 			reader := feed.Follow(false)
-			applied(event.Gossip, entry)(bus) // must not appear, because the node is not ready yet
+			applied(event.Gossip, entry)(bus) // must be dropped, since the node isn't ready
 			bus.SetReady()
 			test.emit(bus)
 			feed.Close()
@@ -90,8 +90,7 @@ func TestFeedForPeople(t *testing.T) {
 	}
 }
 
-// If a change leaves vehicles without a space, the feed says so after the change. It does so each time, and also if a
-// user of this node has entered the vehicle by a gate of another node.
+// Every change that overfills the lot must be followed by LotOver, even if this node's user made it through a remote gate.
 func TestFullLotIsReportedEachTime(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)
@@ -121,8 +120,8 @@ func TestFullLotIsReportedEachTime(t *testing.T) {
 	}
 }
 
-// A user waits for the answer of a gate, and gossip brings the change earlier. The change counts as the user's own
-// until all calls for this plate are answered.
+// Gossip can deliver a change before the gate's reply does. The change must count as the user's own while any call for
+// that plate is outstanding.
 func TestChangeArrivesBeforeAnswer(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	bus.SetReady()

@@ -7,8 +7,8 @@ import (
 	"parking/node/event"
 )
 
-// A follower gets a burst of events completely, and counts what exceeds its queue. The followers for prompts omit
-// what this node's own user has caused.
+// A follower must queue a burst up to its limit and count the rest as missed. A prompt's follower must skip the user's
+// own changes.
 func TestFollowerOfABurst(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	bus.SetReady()
@@ -32,8 +32,8 @@ func TestFollowerOfABurst(t *testing.T) {
 	}
 }
 
-// People get only the first events of a burst. What a follower has returned stays as it is until the next call,
-// although new events arrive.
+// A prompt's follower must keep only the start of a burst. The slice that Next returns must stay intact until the next
+// call, even as new events arrive.
 func TestFollowerReusesItsQueue(t *testing.T) {
 	feed := NewFeed(event.NewBus(lot.Host{Node: "larry", Incarnation: 1}))
 	people := feed.Follow(false)

@@ -10,11 +10,11 @@ import (
 	"parking/node/event/news"
 )
 
-// Each fault is announced on the bus. People hear of the faults that interest them.
+// Every fault must reach the bus's listeners, but the feed must show only those that are news to the user.
 func TestFaultsAreAnnounced(t *testing.T) {
 	for name, test := range map[string]struct {
 		news.FaultChanged
-		want news.Event // zero if people should hear nothing
+		want news.Event // zero if the feed must be empty
 	}{
 		"a part of a fault": {
 			news.FaultChanged{Transition: news.Healed, What: "partition gary", Part: "2 links", Reason: "gary left"},
@@ -31,7 +31,7 @@ func TestFaultsAreAnnounced(t *testing.T) {
 		feed, heard := news.NewFeed(bus), 0
 		people := feed.Follow(false)
 		event.On[news.FaultChanged](bus).Attach(func(news.FaultChanged) { heard++ })
-		event.On[news.FaultChanged](bus).Emit(test.FaultChanged) // people hear nothing yet, because the node is not ready
+		event.On[news.FaultChanged](bus).Emit(test.FaultChanged) // the feed must drop this, since the node isn't ready
 		bus.SetReady()
 		event.On[news.FaultChanged](bus).Emit(test.FaultChanged)
 		feed.Close()

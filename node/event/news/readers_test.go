@@ -12,8 +12,7 @@ import (
 	"parking/node/event/news"
 )
 
-// Each reader receives all events in order, except those that it counts as missed. Other readers do not
-// influence it.
+// Regardless of other readers, each must receive every event in order or count it as missed.
 func TestReadersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		feed := news.NewFeed(new(event.Bus))
@@ -55,7 +54,7 @@ func TestReadersAreIndependent(t *testing.T) {
 	})
 }
 
-// Each new event wakes a reader that waits, and so does the end of the feed.
+// A blocked reader must wake for each new event, and when the feed closes.
 func TestWaitingReaderWakesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		feed := news.NewFeed(new(event.Bus))
@@ -83,7 +82,7 @@ func TestWaitingReaderWakesUp(t *testing.T) {
 	})
 }
 
-// A program that drops a reader without a call of Stop must not keep the reader's events in memory.
+// A follower that is dropped without Stop must be detached once it is garbage collected, or its queue would leak.
 func TestDroppedReaderGetsNoEvents(t *testing.T) {
 	feed := news.NewFeed(new(event.Bus))
 	feed.Follow(true)
@@ -116,7 +115,7 @@ func TestNextEndsWithContext(t *testing.T) {
 	})
 }
 
-// BenchmarkPublish measures how long Publish takes without a reader, and with one that never reads.
+// BenchmarkPublish measures Publish with no reader and with one that never reads.
 func BenchmarkPublish(b *testing.B) {
 	for _, readers := range []struct {
 		name string
@@ -124,7 +123,7 @@ func BenchmarkPublish(b *testing.B) {
 	}{{"readers=0", 0}, {"readers=1", 1}} {
 		b.Run(readers.name, func(b *testing.B) {
 			feed := news.NewFeed(new(event.Bus))
-			var subs []*news.Follower // their readers never call Next
+			var subs []*news.Follower // kept alive, but never read
 			for range readers.n {
 				subs = append(subs, feed.Follow(false))
 			}
