@@ -9,14 +9,14 @@ import (
 	"parking/node/member"
 )
 
-// A node that listens at all addresses announces the one that other computers can probably reach. Each case lists the
-// addresses of a computer, in the order in which the system lists them.
+// A node that listens on all interfaces must advertise the address that other machines are most likely to reach. Each
+// case lists a machine's addresses in the order the OS reports them.
 func TestAdvertisedAddr(t *testing.T) {
 	for _, c := range []struct {
 		name       string
-		interfaces string // NAME=ADDRESS; "-" in front means that nothing is connected, and "~" that it is a tunnel
-		source     string // the address from which the computer sends to other networks
-		want       string // "?" at the end means that the address is a guess
+		interfaces string // NAME=ADDRESS; prefix "-" marks an interface with no carrier, "~" a tunnel
+		source     string // source address of the default route
+		want       string // a trailing "?" marks a guess
 	}{
 		{"wireless network", "lo=127.0.0.1/8 wlan0=192.168.1.5/24", "192.168.1.5", "192.168.1.5"},
 		{"containers", "lo=127.0.0.1/8 docker0=172.17.0.1/16 br-1a2b=172.18.0.1/16 eth0=10.0.0.5/24", "10.0.0.5", "10.0.0.5"},

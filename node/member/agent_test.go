@@ -13,8 +13,8 @@ import (
 	"parking/node/member"
 )
 
-// Two agents change their keys again and again, in the order of a real rotation. After each step, events still arrive
-// in both directions. An agent that misses a rotation hears nothing more.
+// Events must keep flowing in both directions after every step of repeated key rotations. An agent that misses a
+// rotation must be cut off.
 func TestKeysChangeAgainAndAgain(t *testing.T) {
 	key := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 32) }
 	inPair(t, key(0), func(agents []*member.Agent) {
@@ -53,8 +53,8 @@ func TestKeysChangeAgainAndAgain(t *testing.T) {
 	})
 }
 
-// The largest event arrives whole, and a larger one is refused. Reports of deaths arrive apart from other events, also
-// at the node that made them.
+// An event of MaxEvent bytes must arrive intact, and a larger one must be refused. Death reports must arrive on their
+// own channel, even at the sender.
 func TestLargestEvent(t *testing.T) {
 	inPair(t, make([]byte, 32), func(agents []*member.Agent) {
 		largest := bytes.Repeat([]byte("x"), member.MaxEvent)
@@ -88,8 +88,7 @@ func TestLargestEvent(t *testing.T) {
 	})
 }
 
-// An agent misses all gossip about a new member. It lists this member soon all the same, because agents compare their
-// member lists.
+// An agent that misses all gossip about a new member must still learn of it soon, by comparing member lists.
 func TestMissedMemberIsListed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -101,7 +100,7 @@ func TestMissedMemberIsListed(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		network.SetLoss(1) // loses all packets, but no streams
+		network.SetLoss(1) // drops every packet, but streams still work
 		if err := agents[2].Join("10.0.0.1:7000"); err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +116,7 @@ func TestMissedMemberIsListed(t *testing.T) {
 	})
 }
 
-// An exchange of member lists with a node that does not answer must not hold up memberlist's probes.
+// A push/pull with an unresponsive node must not hold up memberlist's probes.
 func TestStalledExchange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -143,7 +142,7 @@ func TestStalledExchange(t *testing.T) {
 	})
 }
 
-// received returns the events that an agent has received since the last call, one in each line.
+// received drains a's pending events and returns them one per line.
 func received(a *member.Agent) string {
 	var all strings.Builder
 	for len(a.Events()) > 0 {
@@ -152,7 +151,7 @@ func received(a *member.Agent) string {
 	return all.String()
 }
 
-// inPair runs f in virtual time with two agents that have joined each other.
+// inPair runs f in virtual time with a cluster of two agents.
 func inPair(t *testing.T, key []byte, f func([]*member.Agent)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -168,7 +167,7 @@ func inPair(t *testing.T, key []byte, f func([]*member.Agent)) {
 	})
 }
 
-// newAgent starts agent i, and closes it at the end of the test.
+// newAgent starts agent-i on port 7000+i, and closes it when the test ends.
 func newAgent(t *testing.T, network *simnet.Network, i int, key []byte) *member.Agent {
 	host, err := network.Host("10.0.0.1", 7000+i)
 	if err != nil {
@@ -177,7 +176,7 @@ func newAgent(t *testing.T, network *simnet.Network, i int, key []byte) *member.
 	return startAgent(t, member.Config{Name: fmt.Sprint("agent-", i), Key: key, Transport: host, Log: slog.New(slog.DiscardHandler)})
 }
 
-// startAgent starts an agent in the cluster of newAgent, and closes it at the end of the test.
+// startAgent is like newAgent, but takes a Config. It fills in the cluster and incarnation.
 func startAgent(t *testing.T, cfg member.Config) *member.Agent {
 	cfg.Incarnation, cfg.Cluster = 1, "test"
 	a, err := member.New(cfg)
@@ -186,12 +185,12 @@ func startAgent(t *testing.T, cfg member.Config) *member.Agent {
 	}
 	t.Cleanup(func() {
 		_ = a.Close()
-		time.Sleep(15 * time.Second) // until memberlist has ended its last probes
+		time.Sleep(15 * time.Second) // let memberlist's last probes finish
 	})
 	return a
 }
 
-// Serf's state brings a joining node the recent events. Their route names the node that has sent the state.
+// A joining node receives recent events in Serf's push/pull state. Their route must name the node that sent it.
 func TestRouteOfEventInState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

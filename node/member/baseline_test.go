@@ -26,7 +26,7 @@ import (
 
 const (
 	baselineEventSize = 30                    // in bytes; about the size of one entry
-	baselinePeriod    = 10 * time.Millisecond // between two events
+	baselinePeriod    = 10 * time.Millisecond // between events
 	baselineWarmUp    = time.Second
 	baselineDrain     = 3 * time.Second // how long the last event gets to reach all nodes
 )
@@ -109,7 +109,7 @@ func measureBaseline(b *testing.B, size int, start baselineStarter) {
 	}
 
 	latencies := seen.sortedLatencies(first, end)
-	b.ReportMetric(0, "ns/op") // it would only show baselinePeriod
+	b.ReportMetric(0, "ns/op") // suppress ns/op, which would only show baselinePeriod
 	b.ReportMetric(latencies[b.N/2], "p50-ms")
 	b.ReportMetric(latencies[b.N*9/10], "p90-ms")
 	b.ReportMetric(100*float64(seen.countDelivered(first, end))/float64(b.N), "delivered-%")
@@ -184,7 +184,7 @@ func (d *deliveries) sortedLatencies(first, end int) (ms []float64) {
 	return ms
 }
 
-// A baselineNode is a running agent of parking or of plain Serf.
+// A baselineNode is either parking's agent or plain Serf.
 type baselineNode struct {
 	addr      string
 	join      func(addr string) error
@@ -232,7 +232,8 @@ func startParking(b *testing.B, name string, receive func([]byte)) baselineNode 
 	}
 }
 
-// serfStarter starts Serf with its own transport and its LAN defaults, except for encryption and a nonzero gossip interval.
+// serfStarter starts Serf with its own transport and LAN defaults, plus encryption. A nonzero interval overrides the
+// gossip interval.
 func serfStarter(interval time.Duration) baselineStarter {
 	return func(b *testing.B, name string, receive func([]byte)) baselineNode {
 		events := make(chan serf.Event, 4096)

@@ -44,11 +44,11 @@ func newCrowd(t *testing.T, network *simnet.Network, size int) *crowd {
 		}
 		c.agents = append(c.agents, a)
 	}
-	time.Sleep(5 * time.Second) // until the gossip about the joins has ended
+	time.Sleep(5 * time.Second) // let gossip about the joins die down
 	return c
 }
 
-// broadcast lets the agents take turns sending count events, one per gap, and returns the last payload.
+// broadcast sends count events, gap apart, from each agent in turn, and returns the last payload.
 func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	for range count {
 		time.Sleep(gap)
@@ -61,8 +61,8 @@ func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	return payload
 }
 
-// Only a cluster that is both large and busy sends direct events. They reach every member in one hop, and two more copies
-// per member follow in the rounds.
+// Direct events must be used only in a cluster that is both large and busy. They must reach every member in one hop,
+// followed by two more copies per member in the gossip rounds.
 func TestDirectEvents(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -104,7 +104,7 @@ func TestDirectEvents(t *testing.T) {
 	}
 }
 
-// A node that writes only now and then uses plain gossip even in a busy cluster.
+// An occasional writer must use plain gossip even in a busy cluster, since no later event would reveal a loss.
 func TestOccasionalWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 10)
@@ -126,7 +126,7 @@ func TestOccasionalWriter(t *testing.T) {
 	})
 }
 
-// With few members, an author repeats its burst, so that a lost packet rarely costs a round.
+// In a small cluster, a node must send its own events twice, so that a lost packet rarely means waiting for a gossip round.
 func TestAuthorSendsTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 2)
@@ -134,13 +134,13 @@ func TestAuthorSendsTwice(t *testing.T) {
 		time.Sleep(member.BurstInterval + 2*hop)
 		crowd.mu.Lock()
 		defer crowd.mu.Unlock()
-		if got := crowd.copies[payload]; got < 3 { // the other member relays one
+		if got := crowd.copies[payload]; got < 3 { // two from the author and one relayed back
 			t.Errorf("%d copies have arrived after two bursts, want 3", got)
 		}
 	})
 }
 
-// Direct events that wait for a round do not hold up a report of a death.
+// A death report must not be held up by direct events that are queued for the next gossip round.
 func TestDeathInBusyCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 10)
@@ -159,7 +159,7 @@ func TestDeathInBusyCluster(t *testing.T) {
 	})
 }
 
-// Serf's queue hands out intents first. An agent's own event still leaves without waiting for a round.
+// Serf's queue yields intents first, but an agent's own event must still go out without waiting for a gossip round.
 func TestEventBehindIntents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// While two member lists differ, the nodes exchange them less and less often, until the own list changes.
+// While member lists keep differing, push/pulls must back off exponentially. A change to the local list must reset the
+// backoff.
 func TestIntervalsBetweenExchanges(t *testing.T) {
 	var c comparer
 	begin := time.Unix(0, 0)

@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// sizeRecorder is a host that records the size of the largest packet that it has sent.
+// sizeRecorder wraps a host to record the size of the largest packet sent.
 type sizeRecorder struct {
 	*simnet.Host
 	largest *atomic.Int64
@@ -40,8 +40,8 @@ func (s sizeRecorder) record(b []byte) {
 	}
 }
 
-// With the LAN profile all packets fit a network frame, even with the largest event and the longest names of
-// nodes and cluster. All nodes receive the largest event.
+// With the LAN profile, the largest event must reach every node and every packet must fit in one frame, even with the
+// longest node and cluster names.
 func TestLargestEventFitsLANPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes = 5
@@ -73,7 +73,7 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 		if err := agents[1].Broadcast(event); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second) // too short for exchanges of member lists to reach all nodes
+		time.Sleep(time.Second) // too short for push/pulls to spread the event to every node
 		for i, a := range agents {
 			select {
 			case got := <-a.Events():
@@ -84,14 +84,14 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 				t.Errorf("node %d has not received the event", i)
 			}
 		}
-		// Gossip rounds leave out events that do not fit into a packet.
+		// Gossip rounds skip any event that doesn't fit in a packet.
 		if got := largest.Load(); got > member.LANPacket-member.ChecksumSize {
 			t.Errorf("the packet with the event has %d bytes", got)
 		}
-		for i := range 400 { // small events, so that packets have several of them
+		for i := range 400 { // a mix of sizes, so that packets carry several events
 			_ = agents[i%nodes].Broadcast(bytes.Repeat([]byte{byte(i), byte(i >> 8)}, 1+i%(member.MaxEvent/2)))
 		}
-		time.Sleep(20 * time.Second) // includes probes and exchanges of member lists
+		time.Sleep(20 * time.Second) // long enough to include probes and push/pulls
 		if got := largest.Load(); got > member.LANPacket || got < member.MaxEvent {
 			t.Errorf("the largest packet has %d bytes, want %d at most, and the event's %d at least", got, member.LANPacket, member.MaxEvent)
 		}
@@ -99,8 +99,8 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 	})
 }
 
-// A packet counts its messages in one byte. So a probe never carries more than 255 messages, however many are
-// in the queue. Otherwise its receiver could not decode it, and would not answer.
+// A packet's message count is a single byte, so a probe must never carry more than 255 messages, however long the
+// queue. The receiver couldn't decode it and wouldn't ack.
 func TestMaximumMessagesPerPacket(t *testing.T) {
 	for _, profile := range []member.Profile{member.Laptop, member.LAN} {
 		t.Run(string(profile), func(t *testing.T) {

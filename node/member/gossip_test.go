@@ -18,27 +18,26 @@ import (
 	"parking/node/member"
 )
 
-// hop is the travel time of a packet.
+// hop is the simulated network's one-way latency.
 const hop = 200 * time.Microsecond
 
-// A group is a gossiper and other members in virtual time. Memberlist itself sends nothing there.
+// A group is one gossiper and its peers, in virtual time. memberlist's own gossip and probes are disabled.
 type group struct {
 	member.Gossiper
 	queue *memberlist.TransmitLimitedQueue
 	begin time.Time
 
 	mu       sync.Mutex
-	received map[string][]message // by name of the member; "self" is the gossiper
+	received map[string][]message // by member name; "self" is the gossiper
 }
 
-// A message is a text that a member has received, with the time of its arrival.
+// A message records what a member received, and when.
 type message struct {
-	after time.Duration // since the start of the gossiper
+	after time.Duration // since the gossiper started
 	text  string
 }
 
-// inGroup runs f in a group with the given number of other members. The queue allows maxTransmits
-// transmissions of each message.
+// inGroup runs f with a gossiper that has the given number of peers, and may transmit each message maxTransmits times.
 func inGroup(t *testing.T, others, maxTransmits int, f func(*group)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -90,7 +89,7 @@ func inGroup(t *testing.T, others, maxTransmits int, f func(*group)) {
 	})
 }
 
-// recorder is the delegate of a member. It records the received messages.
+// recorder is a memberlist delegate that records incoming messages.
 type recorder struct {
 	*group
 	name string
@@ -107,7 +106,7 @@ func (r recorder) GetBroadcasts(int, int) [][]byte { return nil }
 func (r recorder) LocalState(bool) []byte          { return nil }
 func (r recorder) MergeRemoteState([]byte, bool)   {}
 
-// queueDelegate is the delegate of the gossiper. It has the queue of messages to send.
+// queueDelegate stands in for Serf as the gossiper's source of messages.
 type queueDelegate struct {
 	recorder
 	queue *memberlist.TransmitLimitedQueue
@@ -117,7 +116,7 @@ func (s queueDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return s.queue.GetBroadcasts(overhead, limit)
 }
 
-// NotifyMsg behaves like a slow Serf: it reports the message, lets other goroutines run, and only then queues it.
+// NotifyMsg imitates a slow Serf: it delivers the message, yields to other goroutines, and only then queues it.
 func (s queueDelegate) NotifyMsg(m []byte) {
 	s.SendSoon(m)
 	for range 1000 {
@@ -126,20 +125,19 @@ func (s queueDelegate) NotifyMsg(m []byte) {
 	s.queue.QueueBroadcast(queuedMessage(m))
 }
 
-// queuedMessage is a message in the queue.
 type queuedMessage string
 
 func (q queuedMessage) Invalidates(memberlist.Broadcast) bool { return false }
 func (q queuedMessage) Message() []byte                       { return []byte(q) }
 func (q queuedMessage) Finished()                             {}
 
-// send queues and announces a message.
+// send queues a message and wakes the gossiper.
 func (g *group) send(text string) {
 	g.queue.QueueBroadcast(queuedMessage(text))
 	g.SendSoon([]byte(text))
 }
 
-// await waits for d and returns the messages that the members have received since the last call.
+// await sleeps for d and returns the messages received since the last call.
 func (g *group) await(d time.Duration) map[string][]message {
 	time.Sleep(d)
 	synctest.Wait()
@@ -150,8 +148,8 @@ func (g *group) await(d time.Duration) map[string][]message {
 	return received
 }
 
-// The gossiper sends a new message once to each of a few members, and never to itself. The queue limits the
-// transmissions of each message. Memberlist can use the remaining transmissions.
+// A new message must go once to each of up to Fanout peers, and never to the sender. These sends must count towards the
+// retransmit limit, leaving the rest for memberlist's rounds.
 func TestNewMessage(t *testing.T) {
 	for _, c := range []struct{ others, transmits, want int }{
 		{others: 0, transmits: 4, want: 0},
@@ -185,7 +183,8 @@ func TestNewMessage(t *testing.T) {
 	}
 }
 
-// Serf reports an event before it queues it. However long that takes, the gossiper sends the event as soon as it is queued.
+// Serf delivers an event before queueing it. However long that takes, the gossiper must send the event as soon as it is
+// queued.
 func TestReportBeforeMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.NotifyMsg([]byte("news"))
@@ -195,7 +194,7 @@ func TestReportBeforeMessage(t *testing.T) {
 	})
 }
 
-// Serf does not queue the events that it learns in an exchange of states. Their reports do not delay the next message.
+// Serf delivers events from a push/pull without queueing them. The resulting empty burst must not delay the next message.
 func TestReportWithoutMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.SendSoon([]byte("old"))
@@ -207,12 +206,11 @@ func TestReportWithoutMessage(t *testing.T) {
 	})
 }
 
-// The gossiper chooses the receivers of each message at random, so that every member receives some messages
-// directly.
+// Peers must be chosen at random for each message, so that every member gets some directly.
 func TestRandomMembers(t *testing.T) {
 	inGroup(t, 2*member.Fanout, member.Fanout, func(g *group) {
 		received := make(map[string]bool)
-		for range 20 { // in one of 80,000 runs a member receives none of 20 messages
+		for range 20 { // some member misses all 20 in about one run in 80,000
 			g.send("news")
 			for name := range g.await(time.Second) {
 				received[name] = true
@@ -224,8 +222,7 @@ func TestRandomMembers(t *testing.T) {
 	})
 }
 
-// After a burst the gossiper waits for one interval. Then it sends all messages of this interval in one
-// burst.
+// After a burst, the gossiper must wait for BurstInterval and then send everything that has accumulated in one burst.
 func TestBurstInterval(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.send("one")
@@ -254,7 +251,7 @@ func TestNoPauseAfterDirectEvent(t *testing.T) {
 	})
 }
 
-// A burst has a maximum size. Other messages stay in the queue.
+// A burst must not exceed MaxBurst bytes per peer. The excess must stay queued.
 func TestMaximumBurst(t *testing.T) {
 	inGroup(t, member.Fanout, 1, func(g *group) {
 		const count = 100
@@ -263,7 +260,7 @@ func TestMaximumBurst(t *testing.T) {
 		}
 		received, sent := g.await(time.Minute), 0
 		for name, messages := range received {
-			at := make(map[time.Duration]int) // received bytes by time
+			at := make(map[time.Duration]int) // bytes by arrival time
 			for _, m := range messages {
 				at[m.after] += len(m.text)
 			}
@@ -272,7 +269,7 @@ func TestMaximumBurst(t *testing.T) {
 					t.Errorf("%s received %d bytes at once, after %v; want %d at most", name, bytes, after, member.MaxBurst)
 				}
 			}
-			if len(at) > 2 { // the first message may leave alone, before the full burst
+			if len(at) > 2 { // the first message may go out alone, ahead of the full burst
 				t.Errorf("%s received messages at %d times", name, len(at))
 			}
 			sent += len(messages)
@@ -289,8 +286,7 @@ func TestMaximumBurst(t *testing.T) {
 	})
 }
 
-// Serf adds some bytes to a payload. The gossiper sends the message although it is larger than the announced
-// payload.
+// SendSoon is given only the payload's size, so the burst must leave room for Serf's overhead.
 func TestOverhead(t *testing.T) {
 	for _, size := range []int{0, 1, 200, member.MaxEvent} {
 		inGroup(t, 1, 1, func(g *group) {
@@ -303,8 +299,8 @@ func TestOverhead(t *testing.T) {
 	}
 }
 
-// Announcements do not block if the gossiper is not running. The gossiper ends at once, even if it waits
-// after a burst.
+// SendSoon must not block when the gossiper isn't running, and Run must return immediately even during the pause after
+// a burst.
 func TestGossiperEnds(t *testing.T) {
 	inGroup(t, 1, 4, func(g *group) {
 		idle := member.NewGossiper(nil, queueDelegate{})
@@ -315,18 +311,18 @@ func TestGossiperEnds(t *testing.T) {
 		close(closed)
 		member.NewGossiper(nil, queueDelegate{}).Run(closed)
 		g.send("news")
-		synctest.Wait() // inGroup now ends the gossiper while it waits after the burst
+		synctest.Wait() // inGroup will stop the gossiper during its pause
 	})
 }
 
-// All members receive an event after one hop, although the next gossip round is in an hour. A member that the
-// origin cannot reach receives it after two hops.
+// With the next gossip round an hour away, an event must still reach every member in one hop, or in two if the direct
+// link is cut.
 func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
 		var agents []*member.Agent
 		var hosts []*simnet.Host
-		for i := range 5 { // so few that one burst reaches all of them
+		for i := range 5 { // few enough for one burst to reach them all
 			host, err := network.Host("10.0.0.1", 7000+i)
 			if err != nil {
 				t.Fatal(err)
@@ -345,7 +341,7 @@ func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 			}
 			agents, hosts = append(agents, a), append(hosts, host)
 		}
-		time.Sleep(5 * time.Second) // until all members know each other
+		time.Sleep(5 * time.Second) // let membership converge
 		network.Cut(hosts[0], hosts[4])
 		for _, size := range []int{1, member.MaxEvent} {
 			text := strings.Repeat("x", size)
@@ -370,12 +366,12 @@ func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		time.Sleep(15 * time.Second) // until memberlist has ended its last probes
+		time.Sleep(15 * time.Second) // let memberlist's last probes finish
 	})
 }
 
-// If a leave message of a node's former process arrives late, agents list the node as leaving. After
-// RefuteLeave all agents list it as alive again.
+// A late leave intent from a node's previous process marks the live one as leaving. RefuteLeave must restore it to
+// alive, and it must stay that way.
 func TestRefuteLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -386,13 +382,13 @@ func TestRefuteLeave(t *testing.T) {
 				t.Fatal(err)
 			}
 			a, err := member.New(member.Config{
-				Name: fmt.Sprintf("a-%028d-%d", 0, i), Incarnation: 1, Cluster: "test", Key: make([]byte, 32), // the longest name
+				Name: fmt.Sprintf("a-%028d-%d", 0, i), Incarnation: 1, Cluster: "test", Key: make([]byte, 32), // the longest name allowed
 				Gossip: 50 * time.Millisecond, Transport: host, Log: slog.New(slog.DiscardHandler),
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer time.Sleep(15 * time.Second) // until memberlist has ended its last probes
+			defer time.Sleep(15 * time.Second) // let memberlist's last probes finish
 			defer a.Close()
 			agents = append(agents, a)
 		}

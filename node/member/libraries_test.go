@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// These tests guard behaviour that Serf and memberlist do not promise. The comment of the package lists it.
+// These tests guard behaviour that Serf and memberlist don't promise. See the list in the package comment.
 
 func TestQueueDepth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -64,7 +64,8 @@ func TestRouteOfGossipedEvent(t *testing.T) {
 	})
 }
 
-// An agent of an earlier release hands Serf each message whole. It gets one event in a state, and one by gossip.
+// Earlier releases pass messages to Serf with their route stamps still attached. Serf must ignore them, both in a
+// push/pull and in gossip.
 func TestPlainSerfIgnoresStamps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, key := simnet.New(1, hop), make([]byte, 32)
@@ -142,7 +143,8 @@ func TestSerfLogsLevels(t *testing.T) {
 	})
 }
 
-// Plain Serf, which earlier releases use, delivers direct events with their flag, however far its clock has advanced.
+// Plain Serf, as used by earlier releases, must deliver direct events with their coalesce flag intact, however far its
+// clock has advanced.
 func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -6,8 +6,8 @@ import (
 	"parking/node/member"
 )
 
-// decodeDeath decodes each encoded report, and refuses malformed ones. Older nodes try to decode a report as
-// a change of the shared state. They ignore it because its first byte is zero.
+// A death report must round-trip, and malformed ones must be rejected. Older nodes try to decode a report as a change
+// to the lot, and rely on its zero first byte to ignore it.
 func TestEncodeDeath(t *testing.T) {
 	want := member.Death{Name: "larry", Incarnation: 1<<63 | 7}
 	b := want.Encode()

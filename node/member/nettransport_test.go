@@ -19,10 +19,10 @@ import (
 	"parking/node/member"
 )
 
-// timeout limits the wait for things that should happen at once.
+// timeout bounds waits for things that should happen immediately.
 const timeout = 10 * time.Second
 
-// listen returns a transport on the host's network and its address. The end of the test shuts it down.
+// listen returns a transport on real sockets, and its address. It is shut down when the test ends.
 func listen(t *testing.T, ip net.IP) (h member.Transport, addr string) {
 	t.Helper()
 	h, err := member.Listen(ip, 0, slog.New(slog.DiscardHandler))
@@ -63,14 +63,14 @@ func nextStream(t *testing.T, h member.Transport) net.Conn {
 	}
 }
 
-// A host delivers complete packets with their sender, and skips empty ones. Each packet has a buffer of its
-// own, which is not much larger than the packet.
+// The transport must deliver packets intact with their sender's address, and drop empty ones. Each must get its own
+// buffer, not much larger than the packet.
 func TestHostPackets(t *testing.T) {
 	to, addr := listen(t, net.IPv4(127, 0, 0, 1))
 	from, sender := listen(t, net.IPv4(127, 0, 0, 1))
 	var sent [][]byte
 	var received []*member.Packet
-	largest := 65507 // the maximum of UDP
+	largest := 65507 // the largest UDP payload
 	if runtime.GOOS == "darwin" {
 		largest = 9216 // net.inet.udp.maxdgram
 	}
@@ -99,7 +99,7 @@ func TestHostPackets(t *testing.T) {
 	}
 }
 
-// A host receives packets and streams on the same port, over IPv4 and IPv6, at one address or at all of them.
+// Packets and streams must share one port, over IPv4 or IPv6, and on a specific or a wildcard address.
 func TestHostPort(t *testing.T) {
 	for _, ip := range []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback, net.IPv4zero, net.IPv6unspecified} {
 		t.Run(ip.String(), func(t *testing.T) {
@@ -134,11 +134,11 @@ func TestHostPort(t *testing.T) {
 	}
 }
 
-// Listen fails if another process has the UDP port, and then releases the TCP port.
+// If the UDP port is taken, Listen must fail and release the TCP port.
 func TestUDPPortInUse(t *testing.T) {
 	ip := net.IPv4(127, 0, 0, 1)
 	var inUse error
-	for range 10 { // try again if another process has the TCP port
+	for range 10 { // retry in case another process has the TCP port
 		udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
 		if err != nil {
 			t.Fatal(err)
@@ -161,8 +161,7 @@ func TestUDPPortInUse(t *testing.T) {
 	t.Errorf("the TCP port is still in use: %v", inUse)
 }
 
-// Shutdown returns even if nobody receives the packets and streams that have arrived. It closes the streams
-// and ends all goroutines.
+// Shutdown must not block on unread packets and streams. It must close the streams and leak no goroutines.
 func TestHostShutdownWithUnreadData(t *testing.T) {
 	ignore := goleak.IgnoreCurrent()
 	for range 20 {
@@ -213,7 +212,7 @@ func TestHostShutdownWithUnreadData(t *testing.T) {
 	goleak.VerifyNone(t, ignore)
 }
 
-// stacks returns the stacks of the goroutines that run the function.
+// stacks returns the stack traces that mention function.
 func stacks(function string) (found []string) {
 	all := make([]byte, 1<<20)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
@@ -224,7 +223,7 @@ func stacks(function string) (found []string) {
 	return found
 }
 
-// awaitBlocked waits until the goroutine that runs the function is blocked at a channel.
+// awaitBlocked waits until the goroutine running function is blocked on a channel.
 func awaitBlocked(t *testing.T, function string) {
 	t.Helper()
 	var last []string

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// A relay stands for Serf's delegate. It keeps what arrives, and returns it once when memberlist asks for messages.
+// A relay is a fake Serf delegate that records incoming messages and rebroadcasts each once.
 type relay struct {
 	memberlist.Delegate
 	arrived, queue [][]byte
@@ -38,8 +38,8 @@ func userEventMessage(t *testing.T, name, payload string) []byte {
 	return b.Bytes()
 }
 
-// An event travels along a chain of nodes. Each node learns how many nodes had sent the event before, and from whom it
-// came. The number of hops stops growing at 255, and Serf always gets the original message.
+// As an event is relayed along a chain, each node must record its sender and its hop count, which saturates at 255.
+// Serf must always get the original, unstamped message.
 func TestHopsAlongChain(t *testing.T) {
 	first := newRelay("n0")
 	message := userEventMessage(t, lotEvent, "change")
@@ -47,11 +47,11 @@ func TestHopsAlongChain(t *testing.T) {
 	sent := first.GetBroadcasts(0, MaxEvent)
 	for i := 1; i < 300; i++ {
 		next := newRelay(fmt.Sprint("n", i))
-		for range i%3 + 1 { // some copies arrive twice or more
+		for range i%3 + 1 { // with up to two duplicates
 			next.NotifyMsg(sent[0])
 		}
 		other := append(bytes.Clone(message), 9, 9, 9, 9, 9)
-		next.NotifyMsg(other) // a copy that came another way does not change the route
+		next.NotifyMsg(other) // a later copy by another path must not change the route
 		e := next.find(func(p []byte) bool { return string(p) == "change" })
 		if e == nil || int(e.hops) != min(i, 255) || e.from != hashName(fmt.Sprint("n", i-1)) || e.copies != i%3+2 {
 			t.Fatalf("node %d has the route %+v", i, e)
@@ -68,7 +68,7 @@ func TestHopsAlongChain(t *testing.T) {
 	}
 }
 
-// A node appends a stamp only to changes of the lot, and only if the packet has room.
+// Only lot events may be stamped, and only if the packet has room.
 func TestStampsFit(t *testing.T) {
 	change, other := userEventMessage(t, lotEvent, "change"), userEventMessage(t, deathEvent, "death")
 	const overhead = 3
@@ -104,7 +104,7 @@ func TestStampsFit(t *testing.T) {
 	}
 }
 
-// A node remembers the routes of the latest maxRoutes events, however many there were.
+// The tracker must keep exactly the latest maxRoutes routes.
 func TestLatestRoutesAreRemembered(t *testing.T) {
 	r := newRelay("larry")
 	has := func(i int) bool {
@@ -112,7 +112,7 @@ func TestLatestRoutesAreRemembered(t *testing.T) {
 	}
 	for i := range 3*maxRoutes + 7 {
 		r.findOrAdd(fmt.Append(nil, "change ", i))
-		r.findOrAdd(fmt.Append(nil, "change ", i)) // the same event again
+		r.findOrAdd(fmt.Append(nil, "change ", i)) // a duplicate must not use up a slot
 		if oldest := max(0, i-maxRoutes+1); !has(i) || !has(oldest) || oldest > 0 && has(oldest-1) {
 			t.Fatalf("after event %d: it has a route: %v, event %d: %v", i, has(i), oldest, has(oldest))
 		}
@@ -126,7 +126,7 @@ func newRelay(name string, queue ...[]byte) *routeTracker {
 	return r
 }
 
-// A copy that arrives half a second late in a busy cluster still hits the cache.
+// In a busy cluster, a copy that arrives half a second late must still hit the cache.
 func TestLateCopyIsNotDecodedAgain(t *testing.T) {
 	r := newRelay("larry")
 	stamped := func(i int) []byte {

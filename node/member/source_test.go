@@ -8,8 +8,8 @@ import (
 	"parking/node/member"
 )
 
-// If a host sends to one of its own addresses, the source is the same address. This lets a node recognize other nodes
-// on its host.
+// The source address for any of the host's own addresses must be that same address. Nodes rely on this to recognize
+// others on their host.
 func TestSourceOnThisHost(t *testing.T) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -26,7 +26,7 @@ func TestSourceOnThisHost(t *testing.T) {
 	}
 }
 
-// No host has the address 192.0.2.1, because it is reserved for documentation.
+// 192.0.2.1 is reserved for documentation, so it can't be one of this host's addresses.
 func TestSourceToAnotherHost(t *testing.T) {
 	other := netip.MustParseAddr("192.0.2.1")
 	if from, err := member.SourceAddr(other); err == nil && (from == other || !from.IsValid() || from.IsUnspecified()) {

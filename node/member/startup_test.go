@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// startingHost calls atStart when memberlist asks for the host's address. A starting memberlist does this
-// twice: before it listens, and just before it adds the node to its own member list.
+// startingHost calls atStart whenever memberlist asks for the advertised address. That happens twice during startup:
+// before it listens, and just before it adds the node to its own member list.
 type startingHost struct {
 	*simnet.Host
 	atStart func()
@@ -23,8 +23,8 @@ func (h startingHost) FinalAdvertiseAddr(ip string, port int) (net.IP, int, erro
 	return h.Host.FinalAdvertiseAddr(ip, port)
 }
 
-// An agent reads packets and streams only after it has added itself to its own member list. Otherwise it
-// might first read a report about the death of its former process, and list itself as dead.
+// An agent must not read packets or streams until it is in its own member list. Otherwise it could hear of its previous
+// process's death first, and list itself as dead.
 func TestAgentReadsNothingDuringStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := hosts(t)

@@ -17,8 +17,8 @@ import (
 	"parking/node/member"
 )
 
-// The first byte of a connection tells the mux whether the connection is for the agent or for other packages.
-// The receiver also gets this byte.
+// The mux must route each connection by its first byte, TLS to Accept and everything else to memberlist, without
+// consuming that byte.
 func TestMuxRoutesByFirstByte(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := hosts(t)
@@ -68,7 +68,7 @@ func TestMuxRoutesByFirstByte(t *testing.T) {
 	})
 }
 
-// The mux closes a silent connection. Other connections do not wait for it.
+// A connection that sends nothing must time out without holding up others.
 func TestMuxClosesSilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := hosts(t)
@@ -115,7 +115,7 @@ func hosts(t *testing.T) (server, client *simnet.Host) {
 	return server, client
 }
 
-// Shutdown returns while clients open connections that nobody accepts.
+// Shutdown must not hang while clients keep opening connections that nobody accepts.
 func TestMuxShutdownUnderLoad(t *testing.T) {
 	for range 10 {
 		network, err := member.Listen(net.IPv4(127, 0, 0, 1), 0, slog.New(slog.DiscardHandler))
@@ -155,7 +155,7 @@ func TestMuxShutdownUnderLoad(t *testing.T) {
 	}
 }
 
-// Listen uses the given port, or any free port for port 0. If the port is in use, the error names it.
+// Listen must use the given port, or a free one for port 0. If the port is taken, the error must give the address.
 func TestListen(t *testing.T) {
 	ip := net.IPv4(127, 0, 0, 1)
 	log := slog.New(slog.DiscardHandler)
