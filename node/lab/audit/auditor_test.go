@@ -25,7 +25,7 @@ import (
 	"parking/node/member"
 )
 
-// inSession runs a test with a new session.
+// inSession runs test in a synctest bubble, on a CRDT cluster of count nodes.
 func inSession(t *testing.T, count int, test func(*testing.T, *session)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSession(t, "crdt", count)
@@ -34,7 +34,7 @@ func inSession(t *testing.T, count int, test func(*testing.T, *session)) {
 	})
 }
 
-// evidence returns what a node collects for a verdict.
+// evidence collects the evidence for a verdict, and fails the test on error.
 func (n *node) evidence() (e verdict.Evidence) {
 	n.session.t.Helper()
 	if err := n.collect(n.session.t.Context(), &e); err != nil {
@@ -43,15 +43,14 @@ func (n *node) evidence() (e verdict.Evidence) {
 	return e
 }
 
-// The evidence of a verdict has each field of the state of each node, and the histories of all nodes. Every node
-// collects the same evidence.
+// Whichever node collects the evidence, it must include every node's full state and history.
 func TestEvidenceHasStatesOfAllNodes(t *testing.T) {
 	inSession(t, 11, func(t *testing.T, s *session) {
 		for i, n := range s.nodes {
 			s.enter(n, lot.Plate(fmt.Sprint("P", i)))
 		}
 		s.exchange()
-		s.exit(s.nodes[3], "P5") // only this node knows it
+		s.exit(s.nodes[3], "P5") // no other node sees this exit
 		cut := fault.Fault{What: "pause n4", Node: "n4", Stops: true}
 		s.nodes[10].change(func() { s.nodes[10].faults = []fault.Fault{{What: "clock n4", Node: "n4"}, cut, cut} })
 		for _, judge := range []*node{s.nodes[0], s.nodes[10], s.nodes[0]} {
@@ -78,11 +77,11 @@ func TestEvidenceHasStatesOfAllNodes(t *testing.T) {
 	})
 }
 
-// checkState compares a reported state with the node.
+// checkState fails the test unless got matches n's actual state.
 func (s *session) checkState(n *node, got verdict.NodeState) {
 	s.t.Helper()
 	digest := n.Ledger.Digest()
-	want := got // the loops below check Seen and Entries
+	want := got // Seen and Entries are checked below
 	want.Host, want.Digest, want.Spaces, want.Gates, want.Running, want.Faults = n.Self, hex.EncodeToString(digest[:]), 50, 12, n.gates, nil
 	if len(n.faults) > 0 {
 		want.Faults = []string{n.faults[1].What, n.faults[2].What}
@@ -115,7 +114,7 @@ func (s *session) checkState(n *node, got verdict.NodeState) {
 	}
 }
 
-// Nodes die, leave, return, and cannot be reached. A verdict names each of them in the right list, each time.
+// As nodes crash, restart, leave and get cut off, the verdict must correctly list each as reached, dead or unreached.
 func TestVerdictNamesNodes(t *testing.T) {
 	inSession(t, 6, func(t *testing.T, s *session) {
 		judge := s.nodes[0]
@@ -140,7 +139,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		s.exchange()
 		verdict("kept", "n1 n2 n3 n4 n5 n6", "", "")
 		for round := range 2 {
-			time.Sleep(time.Second) // a view does not believe Serf that a process has failed which has only just restarted
+			time.Sleep(time.Second) // a failure is ignored if the process has only just restarted
 			last := s.nodes[len(s.nodes)-1]
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))
@@ -160,20 +159,20 @@ func TestVerdictNamesNodes(t *testing.T) {
 		takeOver(gates)
 		verdict("kept", "n1 n2 n3 n4 n6", "n5 n6 n6", "")
 		for _, i := range []int{3, 2} {
-			s.nodes[i].cutOff() // the process still runs
+			s.nodes[i].cutOff() // unreachable, but still running
 			go s.nodes[i].Run(t.Context())
 		}
-		s.network.SetDelay(150 * time.Millisecond) // so the verdict makes only a few checks while it waits
+		s.network.SetDelay(150 * time.Millisecond) // limits how often the verdict polls
 		for range 2 {
 			verdict("inconclusive", "n1 n2 n6", "n5 n6 n6", "n3 n4")
 		}
 	})
 }
 
-// A verdict waits until the nodes have the same state and run all gates. It does not wait if a fault is in force.
+// A verdict must wait until the replicas converge and every gate is running, unless a fault is active.
 func TestVerdictWaitsForAgreement(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
-		s.network.SetDelay(150 * time.Millisecond) // so each check takes long, and the verdict makes only a few
+		s.network.SetDelay(150 * time.Millisecond) // limits how often the verdict polls
 		judge, other := s.nodes[0], s.nodes[2]
 		check := func(what string, wantTimeout, wantWriting bool, atLeast, atMost time.Duration) {
 			t.Helper()
@@ -211,7 +210,7 @@ func TestVerdictWaitsForAgreement(t *testing.T) {
 	})
 }
 
-// If one node refuses a report, or its report is invalid, the evidence has the reports of all others.
+// One node's refusal to report its state or history must not prevent collection from the others.
 func TestNodeWithoutReport(t *testing.T) {
 	inSession(t, 4, func(t *testing.T, s *session) {
 		judge, other := s.nodes[0], s.nodes[2]
@@ -225,9 +224,9 @@ func TestNodeWithoutReport(t *testing.T) {
 				}
 				other.change(func() { other.refuse = refuse })
 				e := judge.evidence()
-				wantStates, wantHistories := 3, 4 // this computer's archive has all histories
+				wantStates, wantHistories := 3, 4 // the local archive supplies the fourth history
 				if history {
-					wantStates, wantHistories = 4, 3 // the archive is only for nodes without a state
+					wantStates, wantHistories = 4, 3 // the archive is used only for nodes that report no state
 				}
 				if len(e.States) != wantStates || len(e.Histories) != wantHistories {
 					t.Errorf("without a report of one node (history: %v), %d states and %d histories", history, len(e.States), len(e.Histories))
@@ -241,7 +240,7 @@ func TestNodeWithoutReport(t *testing.T) {
 	})
 }
 
-// A verdict and a story return the error of a node that is not ready, and of a user who interrupts the command.
+// Verdict and Story must fail if the node isn't ready or the context is cancelled.
 func TestAuditFails(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
 		judge := s.nodes[0]
@@ -266,7 +265,7 @@ func TestAuditFails(t *testing.T) {
 	})
 }
 
-// Every node writes the same story, also about nodes that have died and about loaded entries.
+// Every node must write the same story, and it must cover dead nodes and entries loaded from a saved lot.
 func TestAllNodesWriteSameStory(t *testing.T) {
 	inSession(t, 4, func(t *testing.T, s *session) {
 		s.enter(s.nodes[1], "A")
@@ -277,7 +276,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 		saved.Load(s.nodes[2].Ledger, []lot.Vehicle{{Plate: "C", Entry: lot.Entry{Gate: 10, Node: "moe", Since: since}}, {Plate: "D", Entry: lot.Entry{Gate: 12, Node: "n1", Since: since}}})
 		s.exchange()
 		s.nodes[3].end("")
-		time.Sleep(time.Second) // a new member can't be declared dead at once
+		time.Sleep(time.Second) // a new member can't be declared dead immediately
 		s.setStatus("n4", member.Failed)
 		stories := make(map[string]bool)
 		for _, n := range s.nodes[:3] {
@@ -299,8 +298,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 	})
 }
 
-// The connection to the receiver of a report may break after each part. Then the node stops sending. The test also
-// checks that each part is small, and that the parts together have everything.
+// A report must be split into small parts that add up to the whole, and must stop at the first failed send.
 func TestReportStopsEarly(t *testing.T) {
 	inSession(t, 1, func(t *testing.T, s *session) {
 		n := s.nodes[0]
@@ -352,8 +350,7 @@ func TestReportStopsEarly(t *testing.T) {
 	})
 }
 
-// A verdict does not ask nodes that have left for their states. But a node that is leaving itself still reports its
-// own.
+// Nodes that have left must not be asked for their state, but a leaving node must still include its own.
 func TestLeftNodesAreNotAsked(t *testing.T) {
 	inSession(t, 4, func(t *testing.T, s *session) {
 		s.setStatus("n3", member.Left)

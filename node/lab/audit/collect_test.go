@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// If histories need too much memory, the oldest records are dropped first.
+// When the histories exceed the memory limit, the oldest records must be dropped first.
 func TestHistoriesAreBounded(t *testing.T) {
 	newHistory := func(name string, changes uint64) (lot.Host, []string) {
 		l := lot.Host{Node: name, Incarnation: 1}
@@ -25,7 +25,7 @@ func TestHistoriesAreBounded(t *testing.T) {
 		}
 		return l, log.Segments()
 	}
-	const longest = 100_000 // the number of larry's changes, which take two segments
+	const longest = 100_000 // larry's changes; enough for two segments
 	larry, long := newHistory("larry", longest)
 	gary, short := newHistory("gary", 1000)
 	harry, medium := newHistory("harry", 20_000)
@@ -38,7 +38,7 @@ func TestHistoriesAreBounded(t *testing.T) {
 		collected.add(larry, long)
 		collected.add(gary, short)
 		collected.add(harry, medium)
-		collected.add(gary, medium) // must be ignored, because it is harry's history
+		collected.add(gary, medium) // must be ignored: the history is harry's
 		if collected.size() > collected.max {
 			t.Errorf("the histories need %d bytes, want %d at most", collected.size(), collected.max)
 		}

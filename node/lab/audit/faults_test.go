@@ -15,7 +15,7 @@ import (
 	"parking/node/lab/internal/shape"
 )
 
-// historyOf returns the history of a node on whose bus emit has run.
+// historyOf returns the history that an Auditor records for the events published by emit.
 func historyOf(t *testing.T, emit func(*event.Bus)) history.History {
 	self := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(self)

@@ -13,8 +13,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// The history has a record of each event, with all that a verdict needs. It leaves out the events that no verdict
-// needs.
+// The history must record exactly the events that a verdict needs, with their details.
 func TestEventsAreRecorded(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 2}
 	start := time.Unix(1_800_000_000, 0)
@@ -23,11 +22,11 @@ func TestEventsAreRecorded(t *testing.T) {
 	a.OpenHistory(bus)
 	var want []history.Record
 	record := func(r history.Record) {
-		r.Last = max(r.First, r.Last) // a single number is a range, too
+		r.Last = max(r.First, r.Last) // a single number is a range of one
 		want = append(want, r)
 	}
 	apply := func(c lot.Change) { bus.Applied.Emit(event.Applied{Changes: []lot.Change{c}}) }
-	for first := uint64(1); first < 20; first += 10 { // everything happens twice
+	for first := uint64(1); first < 20; first += 10 { // two rounds of the same events
 		bus.Member.Emit(event.MemberChanged{Host: gary, Transition: event.Lost, Status: "failed", Reason: "killed"})
 		record(history.Record{Kind: history.Member, Host: gary, Text: "failed (killed)"})
 		bus.Member.Emit(event.MemberChanged{Host: gary, Transition: event.Joined, Status: "alive"})

@@ -20,7 +20,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// readReport returns the state and the history in the report of a node.
+// readReport assembles the parts of a node's report into its state and history segments.
 func readReport(node string, parts ...*wire.Testimony) (verdict.NodeState, []string, error) {
 	r := &nodeReport{}
 	for _, t := range parts {
@@ -31,8 +31,7 @@ func readReport(node string, parts ...*wire.Testimony) (verdict.NodeState, []str
 	return r.NodeState, r.segments(), nil
 }
 
-// Whatever another node sends, readReport returns an error or valid values. The report keeps no more
-// bytes than it has received.
+// Whatever a peer sends, decoding must either fail or yield valid values, and must retain only the history bytes received.
 func FuzzReport(f *testing.F) {
 	join := func(parts ...*wire.Testimony) (all []byte) {
 		for _, t := range parts {
@@ -104,7 +103,7 @@ func FuzzReport(f *testing.F) {
 	})
 }
 
-// Each field of a report is checked. The test changes one field of a valid report after the other.
+// Each case changes one field of a valid report.
 func TestInvalidReportsAreRefused(t *testing.T) {
 	valid := func() *wire.Testimony {
 		return &wire.Testimony{
@@ -158,7 +157,7 @@ func TestInvalidReportsAreRefused(t *testing.T) {
 	}
 }
 
-// A report has the entries of all replicas, in several messages if there are many.
+// A report must include every replica's entries, even if they take several messages.
 func TestReportHasAllEntries(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)

@@ -28,11 +28,11 @@ import (
 	"parking/node/member"
 )
 
-// A session has the auditors of several nodes on one simulated computer. It runs in a bubble of testing/synctest. The
-// test plays the other parts of the nodes: it lists the members, copies the changes, and runs the gates.
+// A session runs several nodes' auditors on one simulated machine, inside a synctest bubble. The test stands in for the
+// rest of each node: membership, replication and gates.
 type session struct {
 	t       *testing.T
-	kind    string // the ledger of the nodes
+	kind    string // the ledger: "crdt" or "raft"
 	keys    *cookie.Keys
 	network *simnet.Network
 	archive *history.Dir
@@ -40,22 +40,22 @@ type session struct {
 	nodes   []*node
 }
 
-// A node is one process of a session.
+// A node is one process, so a restart creates a new node.
 type node struct {
 	*Auditor
 	session *session
 	host    *simnet.Host
 	bus     *event.Bus
-	stop    context.CancelFunc // ends the server of the node
+	stop    context.CancelFunc // stops the peer server
 	served  chan error
 
-	mu     sync.Mutex // guards the following fields, which the method change changes
+	mu     sync.Mutex // guards the fields below
 	faults []fault.Fault
 	gates  []lot.GateID
-	refuse func(*wire.TestifyRequest) error // an error of refuse is the answer to a request
+	refuse func(*wire.TestifyRequest) error // if it returns an error, the request fails with it
 }
 
-// change changes the state of the node while the node answers no request.
+// change runs f with n.mu held.
 func (n *node) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -74,7 +74,7 @@ func (n *node) inForce() []fault.Fault {
 	return n.faults
 }
 
-// calls answers the requests of other nodes for reports.
+// calls serves peers' requests for reports.
 type calls struct {
 	wireconnect.UnimplementedPeerHandler
 	node *node
@@ -92,7 +92,7 @@ func (c calls) Testify(ctx context.Context, req *connect.Request[wire.TestifyReq
 	return Server{Auditor: c.node.Auditor}.Testify(ctx, req, stream)
 }
 
-// newSession starts a session with nodes n1, n2 and so on. The lot has 12 gates, and each node runs some of them.
+// newSession starts count nodes, named n1, n2 and so on, and divides 12 gates among them.
 func newSession(t *testing.T, kind string, count int) *session {
 	keys, err := cookie.FromSecret([]byte(strings.Repeat("k", cookie.SecretSize)))
 	if err != nil {
@@ -110,7 +110,7 @@ func newSession(t *testing.T, kind string, count int) *session {
 	return s
 }
 
-// start starts a process of a node.
+// start starts a new incarnation of the named node.
 func (s *session) start(name string) *node {
 	self := lot.Host{Node: name, Incarnation: uint64(len(s.nodes)) + 1}
 	host, err := s.network.Host("10.0.0.1", 7000+len(s.nodes))
@@ -143,14 +143,14 @@ func (s *session) start(name string) *node {
 	return n
 }
 
-// list tells all nodes who the members are.
+// list publishes the member list to every node.
 func (s *session) list() {
 	for _, n := range s.nodes {
 		n.View.Open(agent{s})
 	}
 }
 
-// setStatus changes the status of a member at all nodes.
+// setStatus sets a member's status in every node's view.
 func (s *session) setStatus(name string, status member.Status) {
 	for i := range s.members {
 		if s.members[i].Name == name {
@@ -160,7 +160,7 @@ func (s *session) setStatus(name string, status member.Status) {
 	s.list()
 }
 
-// An agent lists the members of a session.
+// An agent is a fake Serf agent, backed by the session's member list.
 type agent struct{ *session }
 
 func (a agent) Members() []member.Member       { return slices.Clone(a.members) }
@@ -170,7 +170,7 @@ func (a agent) ReportDeath(member.Death) error { return nil }
 func (a agent) RefuteLeave(string)             {}
 func (a agent) Join(string) error              { return nil }
 
-// end ends the process of a node. why is empty if the process was killed.
+// end stops the node and records why. An empty reason simulates a kill.
 func (n *node) end(why string) {
 	if n.stop == nil {
 		return
@@ -183,7 +183,7 @@ func (n *node) end(why string) {
 	n.change(func() { n.gates = nil })
 }
 
-// cutOff ends the server of the node, so that no other node reaches the process.
+// cutOff stops the node's server, making it unreachable.
 func (n *node) cutOff() {
 	if n.stop != nil {
 		n.stop()
@@ -195,7 +195,6 @@ func (n *node) cutOff() {
 	}
 }
 
-// close ends all processes.
 func (s *session) close() {
 	for _, n := range s.nodes {
 		n.cutOff()
@@ -209,7 +208,7 @@ func (n *node) runGate(g lot.GateID) {
 	n.bus.Gate.Emit(event.Gate{Gate: g, Transition: event.Started})
 }
 
-// epoch returns the highest epoch of all claims to a gate.
+// epoch returns the highest epoch at which g has been claimed.
 func (s *session) epoch(g lot.GateID) (epoch uint64) {
 	for _, n := range s.nodes {
 		for _, c := range n.Ledger.Site().Claims[g] {
@@ -219,7 +218,7 @@ func (s *session) epoch(g lot.GateID) (epoch uint64) {
 	return epoch
 }
 
-// record changes the lot at one node. The user of this node gets the answer.
+// record applies r on n. For a single movement, it also emits the reply to the command.
 func (s *session) record(n *node, r lot.Request) {
 	start, stamp := time.Now(), n.Ledger.Clock()
 	time.Sleep(time.Millisecond)
@@ -236,17 +235,15 @@ func (s *session) record(n *node, r lot.Request) {
 	}
 }
 
-// enter records a vehicle at a node.
 func (s *session) enter(n *node, p lot.Plate) {
 	s.record(n, lot.Request{Movements: []lot.Movement{{Plate: p, Gate: 12}}})
 }
 
-// exit records that a vehicle leaves.
 func (s *session) exit(n *node, p lot.Plate) {
 	s.record(n, lot.Request{Movements: []lot.Movement{{Plate: p, Gate: 11, Out: true}}})
 }
 
-// exchange gives all changes to all live nodes, twice, so that a change can pass through another node.
+// exchange syncs every pair of live nodes. It makes two passes so that changes can be relayed.
 func (s *session) exchange() {
 	time.Sleep(time.Millisecond)
 	for range 2 {

@@ -17,12 +17,12 @@ import (
 	"parking/node/member"
 )
 
-// The archive of a computer has histories of several sessions. A verdict uses those of its own session, even if only
-// another dead process has known their author.
+// A machine's archive mixes histories from several sessions. A verdict must pick out its own session's, including those
+// linked to it only through other dead processes.
 func TestStoredHistoriesOfSession(t *testing.T) {
 	inSession(t, 2, func(t *testing.T, s *session) {
 		host := func(name string) lot.Host { return lot.Host{Node: name, Incarnation: 1} }
-		// write writes the history of a process that has known some others.
+		// write stores the history of a process that has seen the hosts in known.
 		write := func(name string, isAlive bool, known ...lot.Host) {
 			log, err := history.NewLog(s.archive, host(name), replica.DefaultLedger)
 			if err != nil {
@@ -43,7 +43,7 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 		loaded := saved.Author("moe", "test")
 		s.nodes[0].bus.Applied.Emit(event.Applied{Changes: []lot.Change{{ChangeID: lot.ChangeID{Host: loaded, Seq: 1}, Kind: lot.Entered}}})
 		want := []lot.Host{s.nodes[0].Self, s.nodes[1].Self, loaded}
-		for i := range 11 { // each process has known only the next one, and the last has known n1
+		for i := range 11 { // each process knows only the next, and the last knows n1
 			next := host(fmt.Sprintf("chain-%02d", i+1))
 			if i == 10 {
 				next = s.nodes[0].Self
@@ -56,7 +56,7 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 		want = append(want, host("mute"))
 		write("still-alive", true)
 		want = append(want, host("still-alive"))
-		write("stranger-1", false, host("stranger-2"), loaded) // it has only loaded the same file
+		write("stranger-1", false, host("stranger-2"), loaded) // shares only the loaded file with this session
 		write("stranger-2", false, host("stranger-1"), host("stranger-3"))
 		write("stranger-3", true)
 		slices.SortFunc(want, lot.Host.Compare)
@@ -85,8 +85,8 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 	})
 }
 
-// With a replicated log, the other nodes carry out the last requests of a process that has died. A verdict adds these
-// changes to the history of the dead process, and only to this one.
+// Under Raft, the survivors may commit a dead process's last requests. A verdict must add those changes to that
+// process's history and to no other. Under CRDT, it must add nothing.
 func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 	for _, kind := range []string{"raft", replica.DefaultLedger} {
 		synctest.Test(t, func(t *testing.T) {
@@ -98,11 +98,11 @@ func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 			history := dead.History
 			_ = history.Close()
 			before := dead.Ledger.OwnChanges()
-			s.enter(dead, "B") // the closed history has no record of these changes
+			s.enter(dead, "B") // the closed history misses these two changes
 			s.exit(dead, "A")
 			s.exchange()
 			dead.cutOff()
-			time.Sleep(time.Second) // a new member can't be declared dead at once
+			time.Sleep(time.Second) // a new member can't be declared dead immediately
 			s.setStatus("n4", member.Failed)
 			want := before
 			if kind != replica.DefaultLedger {
@@ -127,7 +127,7 @@ func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 	}
 }
 
-// Only the history of a dead process is completed, and only if all its own records are there.
+// A history must be left alone if its process is still running, or if it is damaged or truncated.
 func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSession(t, "raft", 1)
@@ -137,7 +137,7 @@ func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 		if !ok {
 			t.Fatal("the history cannot be read")
 		}
-		s.enter(n, "A") // recorded lacks this change
+		s.enter(n, "A") // not in recorded
 		for _, c := range []struct {
 			running, damaged bool
 			missing, added   int
@@ -152,7 +152,8 @@ func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 	})
 }
 
-// checkCompleted checks that a history has the changes 1 to last, and that the added ones have the time of the death.
+// checkCompleted fails the test unless h holds changes 1 to last, and a reconstructed exit is dated when the process
+// was last seen.
 func checkCompleted(t *testing.T, h history.History, last uint64) {
 	t.Helper()
 	next := uint64(1)
@@ -182,7 +183,7 @@ func checkCompleted(t *testing.T, h history.History, last uint64) {
 	}
 }
 
-// A failingArchive cannot begin a history, and cannot list all histories.
+// A failingArchive fails every Begin, and returns an error along with the results of Stored.
 type failingArchive struct{ history.Archive }
 
 func (a failingArchive) Begin(lot.Host, uint64) (history.Segment, error) {
@@ -194,8 +195,8 @@ func (a failingArchive) Stored() ([]history.Stored, error) {
 	return all, errors.New("test: a file cannot be read")
 }
 
-// A node works without a history if its archive fails, or if it has none. The verdicts of all nodes use the histories
-// that they can read.
+// A node must keep working without a history if its archive is broken or absent. Verdicts must use whichever histories
+// are readable.
 func TestArchiveFails(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
 		s.nodes[2].end("left")
@@ -204,11 +205,11 @@ func TestArchiveFails(t *testing.T) {
 			n := s.nodes[1]
 			n.Archive, n.History = archive, nil
 			n.OpenHistory(event.NewBus(n.Self))
-			n.Run(t.Context()) // returns at once, because there is nothing to write
+			n.Run(t.Context()) // returns immediately, with no history to write
 			if n.History != nil {
 				t.Error("the node has a history")
 			}
-			want := 2 // those of n1, and of the dead node, which the archive lists
+			want := 2 // n1's, and n3's from the archive
 			if archive == nil {
 				want = 1
 			}
@@ -223,14 +224,14 @@ func TestArchiveFails(t *testing.T) {
 	})
 }
 
-// A node writes heartbeats into its history until it ends, so that a verdict knows when it last ran.
+// A running node must write heartbeats to its history, so that a verdict can tell when it was last alive.
 func TestHeartbeats(t *testing.T) {
 	inSession(t, 1, func(t *testing.T, s *session) {
 		n := s.nodes[0]
 		archive := history.NewDir(t.TempDir(), "another")
 		n.Archive = archive
 		n.OpenHistory(event.NewBus(n.Self))
-		stored, err := archive.Stored() // reads the files, as another process does
+		stored, err := archive.Stored() // read the files, as another process would
 		if err != nil || len(stored) != 1 {
 			t.Fatalf("stored %v, %v", stored, err)
 		}
