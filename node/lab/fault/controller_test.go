@@ -19,7 +19,7 @@ func link(s string) fault.Link {
 
 func TestSides(t *testing.T) {
 	inLab(t, "larry gary harry moe", func(t *testing.T, l *lab, nodes []*node) {
-		l.change(func() { nodes[3].status = member.Failed }) // moe is listed as failed, but still answers
+		l.change(func() { nodes[3].status = member.Failed }) // moe is listed as failed but still responds
 		for _, test := range []struct{ groups, want, refusal string }{
 			{groups: "larry", want: "[[larry] [gary harry moe]]"},
 			{groups: "larry|gary harry", want: "[[larry] [gary harry] [moe]]"},
@@ -47,8 +47,7 @@ func TestSides(t *testing.T) {
 	})
 }
 
-// Any node can inject a fault into a link, and any node can heal it. Both endpoints of the link store
-// the fault.
+// Any node must be able to inject or heal a fault on any link, and both endpoints must store the fault.
 func TestFaultsOfLinks(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary, harry := nodes[0], nodes[1], nodes[2]
@@ -72,7 +71,7 @@ func TestFaultsOfLinks(t *testing.T) {
 	})
 }
 
-// If one node refuses a fault, the other nodes remove the fault again.
+// If one node refuses a fault, the others must roll it back.
 func TestRefusedFault(t *testing.T) {
 	inLab(t, "larry gary harry!", func(t *testing.T, l *lab, nodes []*node) {
 		_, err := nodes[0].Partition(t.Context(), [][]string{{"larry"}}, "isolate larry")
@@ -86,7 +85,7 @@ func TestRefusedFault(t *testing.T) {
 	})
 }
 
-// Heal reports each link whose nodes do not see each other alive within three seconds.
+// Heal must report the links whose endpoints don't see each other alive within three seconds.
 func TestHealReportsDisconnectedNodes(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		_, err := nodes[0].Partition(t.Context(), [][]string{{"larry"}}, "isolate larry")
@@ -100,8 +99,8 @@ func TestHealReportsDisconnectedNodes(t *testing.T) {
 	})
 }
 
-// When a node leaves or restarts, the faults of its links end. A fault that was injected after the restart stays, and
-// so does one that the user wants to keep.
+// Faults on a node's links must end when it leaves or restarts. Kept faults, and those injected after the restart, must
+// survive.
 func TestFaultsExpire(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		larry, harry := nodes[0], nodes[2]
@@ -142,7 +141,7 @@ func TestPauses(t *testing.T) {
 		l.signals = nil
 		pause(larry, "gary", time.Minute)
 		l.sleep(time.Minute)
-		pause(gary, "gary", time.Minute) // makes larry or harry stop gary
+		pause(gary, "gary", time.Minute) // gary has to ask larry or harry to stop it
 		l.sleep(2 * time.Minute)
 		l.want("signals with a duration", l.signals, "[stop gary continue gary stop gary continue gary]")
 		l.want("in force", larry.inForce(), "")
@@ -159,7 +158,7 @@ func TestPauses(t *testing.T) {
 	})
 }
 
-// If larry pauses gary and then dies, another node on the same host can resume gary.
+// A neighbour must be able to resume gary after the node that paused it dies.
 func TestResumeAfterDeathOfPausingNode(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		_, err := nodes[0].Pause(t.Context(), "gary", 0, "pause gary")

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A fault travels to all nodes. Each field of each effect arrives unchanged, whichever of them are set.
+// Every field of an Effect must survive an encoding round trip.
 func TestEachFieldOfFaultArrives(t *testing.T) {
 	link := Link{From: "larry", To: "gary"}
 	check := func(what string, f Fault) {
@@ -19,7 +19,7 @@ func TestEachFieldOfFaultArrives(t *testing.T) {
 		}
 	}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Effect]()) {
-		e := Effect{Delay: time.Second} // no jitter without a delay
+		e := Effect{Delay: time.Second} // jitter requires a delay
 		switch v := reflect.ValueOf(&e).Elem().FieldByIndex(field.Index); v.Kind() {
 		case reflect.Bool:
 			v.SetBool(true)
@@ -33,7 +33,7 @@ func TestEachFieldOfFaultArrives(t *testing.T) {
 	check("a fault of a node", Fault{Node: "gary", Links: make(map[Link]Effect)})
 }
 
-// A node refuses a fault with any wrong field, and one with more links than 100 nodes have.
+// Decoding must reject a fault with an invalid field, or with more links than a 100-node cluster has.
 func TestMalformedFaultsAreRefused(t *testing.T) {
 	links := func(count int) map[Link]Effect {
 		all := make(map[Link]Effect)

@@ -1,4 +1,4 @@
 package fault
 
-// Effect returns the common effect of all faults on a link.
+// Effect returns the combined effect of all faults on l.
 func (t *Table) Effect(l Link) Effect { return combinedEffect(t.Faults(), l) }

@@ -26,8 +26,7 @@ import (
 	"parking/node/member"
 )
 
-// A lab is a group of controllers on a simulated network, in virtual time. It runs without Serf, so the test
-// decides which members a controller sees.
+// A lab runs controllers on a simulated network, in virtual time. There is no Serf, so the test controls membership.
 type lab struct {
 	t       *testing.T
 	network *simnet.Network
@@ -36,36 +35,36 @@ type lab struct {
 
 	mu        sync.Mutex
 	nodes     []*node
-	exchanges int      // the calls of Faults that nodes have answered
-	signals   []string // sent to processes, as "stop NAME" or "continue NAME"
+	exchanges int      // Faults RPCs served
+	signals   []string // signals sent, as "stop NAME" or "continue NAME"
 
-	signalErr, listErr error // results of signals, and of lists of a host's processes
+	signalErr, listErr error // injected errors for signal and neighbours
 }
 
 type node struct {
 	*fault.Controller
 	lab      *lab
 	name     string
-	pid      int // process ID, or 0 if this node runs alone on its host
+	pid      int // 0 if the node is alone on its host
 	host     *simnet.Host
 	table    *fault.Table
 	clock    *fault.Clock
 	bus      *event.Bus
 	direct   fault.Direct
-	shutdown func() // ends Run and waits until it has returned
+	shutdown func() // cancels Run and waits for it to return
 
-	// The mutex of the lab guards these fields.
+	// Guarded by lab.mu.
 	incarnation uint64
 	status      member.Status
 	dead        bool
-	forgotten   *node // a node that this one does not list
+	forgotten   *node // omitted from this node's member list
 	events      []string
-	oldFaults   []*wire.Fault // those of a node that answers as a release does
-	reconnects  int           // how often the node was asked to reconnect to failed members
+	oldFaults   []*wire.Fault // the faults stored by oldHandlers
+	reconnects  int           // calls to Config.Reconnect
 }
 
-// inLab runs f with one node per name. A node whose name ends with ! refuses faults, and a node whose name
-// ends with @ runs alone on its host. A node whose name begins with "old" answers as a release does.
+// inLab runs f with one node per name. The suffix "!" makes a node refuse faults, and "@" puts it alone on its host.
+// The prefix "old" makes it speak the protocol of release 0.2.0.
 func inLab(t *testing.T, names string, f func(*testing.T, *lab, []*node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -77,12 +76,12 @@ func inLab(t *testing.T, names string, f func(*testing.T, *lab, []*node)) {
 		for _, name := range strings.Fields(names) {
 			l.start(strings.Trim(name, "!@"), strings.HasSuffix(name, "!"), strings.HasSuffix(name, "@"))
 		}
-		l.change(func() {}) // waits until all controllers know all members
+		l.change(func() {}) // let every controller see all members
 		f(t, l, l.nodes)
 		for _, n := range l.nodes {
 			n.shutdown()
 		}
-		time.Sleep(time.Minute) // idle connections end in this time
+		time.Sleep(time.Minute) // let idle connections expire
 	})
 }
 
@@ -149,7 +148,7 @@ func (l *lab) start(name string, disabled, aloneOnHost bool) {
 	l.nodes = append(l.nodes, n)
 }
 
-// restart replaces the process of a node by a new one at another address.
+// restart replaces n with a new incarnation at a new address.
 func (l *lab) restart(n *node) {
 	n.die()
 	n.shutdown()
@@ -165,7 +164,7 @@ func (n *node) die() {
 	_ = n.host.Shutdown()
 }
 
-// members returns the members that n sees. All nodes see the same members, except for a forgotten one.
+// members returns n's member list: every node except n.forgotten.
 func (n *node) members() (all []cluster.Member) {
 	n.lab.mu.Lock()
 	defer n.lab.mu.Unlock()
@@ -181,14 +180,14 @@ func (n *node) members() (all []cluster.Member) {
 	return all
 }
 
-// set runs f, which changes or reads fields of the lab and its nodes.
+// set runs f with l.mu held.
 func (l *lab) set(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f()
 }
 
-// change runs f, which changes members, and waits until all controllers have reacted to the change.
+// change is like set, but then announces a membership change and waits for the controllers to react.
 func (l *lab) change(f func()) {
 	l.mu.Lock()
 	f()
@@ -199,7 +198,7 @@ func (l *lab) change(f func()) {
 	l.sleep(time.Second)
 }
 
-// sleep waits for d, and then until all goroutines are blocked.
+// sleep waits for d and then for all goroutines to block.
 func (l *lab) sleep(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
@@ -234,7 +233,7 @@ func (l *lab) signal(pid int, stop bool) error {
 	return nil
 }
 
-// inForce returns the faults in the cluster, as n lists them. Each has the form "COMMAND on NODES".
+// inForce lists the cluster's active faults as seen by n, each as "COMMAND on NODES".
 func (n *node) inForce() string {
 	n.lab.t.Helper()
 	all, err := n.Faults(n.lab.t.Context())

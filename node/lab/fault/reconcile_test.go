@@ -19,7 +19,7 @@ import (
 	"parking/node/member"
 )
 
-// oldHandlers answer as the releases up to 0.2.0 do: they store the faults that they get, and nothing else.
+// oldHandlers emulates releases up to 0.2.0, which only store the faults they are sent.
 func (n *node) oldHandlers() map[string]http.Handler {
 	all := make(map[string]http.Handler)
 	handleOld(n, all, wireconnect.PeerInjectProcedure, func(r *wire.InjectRequest) *wire.InjectReply {
@@ -43,8 +43,8 @@ func handleOld[Request, Reply any](n *node, to map[string]http.Handler, path str
 	})
 }
 
-// A node of a release gets the faults and the heals that it has missed. It cannot keep a fault, and its heals count even
-// if they reach only one node.
+// A node running an old release must catch up on missed faults and heals. It can't support --keep, and its own heals
+// must spread even if they reach only one node.
 func TestNodeOfRelease(t *testing.T) {
 	inLab(t, "larry gary old", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary, old := nodes[0], nodes[1], nodes[2]
@@ -83,8 +83,8 @@ func TestNodeOfRelease(t *testing.T) {
 	})
 }
 
-// Nodes do not call each other without faults, nor after all have learned of a heal. A command costs a few calls for
-// each node, and not one for each pair of nodes.
+// An idle cluster must make no fault RPCs, either before a fault or after the heal. A command's cost must be linear in
+// the number of nodes, not quadratic.
 func TestCallsAboutFaults(t *testing.T) {
 	inLab(t, "a b c d e f g h i j", func(t *testing.T, l *lab, nodes []*node) {
 		calls := func(during func()) (count int) {
@@ -105,7 +105,7 @@ func TestCallsAboutFaults(t *testing.T) {
 	})
 }
 
-// A node that refuses faults has missed one. When it answers again, no node applies that fault any more.
+// If a --no-faults node is unreachable during an injection, the fault must be withdrawn once that node responds again.
 func TestMissedFaultIsRefused(t *testing.T) {
 	inLab(t, "larry gary harry!", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[2].host.Freeze(true)
@@ -118,8 +118,7 @@ func TestMissedFaultIsRefused(t *testing.T) {
 	})
 }
 
-// A node has missed a heal, and the others have forgotten that node. It still learns of the heal, and does not bring the
-// fault back.
+// A node that missed a heal must still learn of it after its peer has forgotten the node, and must not resurrect the fault.
 func TestForgottenNodeLearnsOfHeal(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary := nodes[0], nodes[1]
@@ -135,7 +134,7 @@ func TestForgottenNodeLearnsOfHeal(t *testing.T) {
 	})
 }
 
-// A member that appears after a heal gets the tombstone, although it has asked nobody.
+// A member that appears after a heal must be sent the tombstone without asking for it.
 func TestNewMemberGetsTombstones(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(t.Context(), [][]string{{"gary"}}, "isolate gary")
@@ -146,8 +145,8 @@ func TestNewMemberGetsTombstones(t *testing.T) {
 	})
 }
 
-// Serf may list a new process as left for a moment. A kept fault must go on saying that it runs, because a node that
-// starts waits only for running endpoints.
+// Serf may briefly list a new process as left. A kept fault must still record it as running, because a starting node
+// waits only for running endpoints.
 func TestProcessRefutesItsLeave(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")
@@ -160,7 +159,7 @@ func TestProcessRefutesItsLeave(t *testing.T) {
 	})
 }
 
-// records asks a node for its records, as a node of 0.2.0 would: without a state of its own.
+// records fetches n's records with an empty request, as release 0.2.0 would send.
 func (n *node) records() []*wire.KnownFaults_Record {
 	link := n.direct.Link(cluster.Member{Member: member.Member{Name: n.name, Addr: n.host.Addr()}})
 	defer link.Close()
@@ -171,7 +170,7 @@ func (n *node) records() []*wire.KnownFaults_Record {
 	return reply.Msg.GetKnown().GetRecords()
 }
 
-// A heal of one node leaves another one paused, whoever has stopped it. A heal of all resumes it.
+// Healing must resume only the selected nodes, no matter who paused them.
 func TestMendResumesOnlySelected(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		for _, c := range []struct {
@@ -190,7 +189,6 @@ func TestMendResumesOnlySelected(t *testing.T) {
 	})
 }
 
-// The history gets a heal as a user would type it.
 func TestHealIsRecordedAsTyped(t *testing.T) {
 	inLab(t, "a b c", func(t *testing.T, l *lab, nodes []*node) {
 		typed := ""

@@ -10,8 +10,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Three nodes heal parts of a fault, change its endpoints, and send each other their records in any order. Eventually all have
-// the same record, with exactly the links that nobody has healed.
+// Three replicas heal links, update endpoints and merge in random order. They must converge on a record that holds
+// exactly the unhealed links.
 func TestRecordsConverge(t *testing.T) {
 	seed := testkit.Seed(t)
 	random, names := rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c", "d"}
@@ -59,7 +59,8 @@ func TestRecordsConverge(t *testing.T) {
 	}
 }
 
-// A node keeps the latest tombstones. An older one is no news, so that two nodes do not exchange theirs for ever.
+// Only the newest tombstones must be retained. An evicted one must not count as new, or two nodes would exchange
+// tombstones for ever.
 func TestTombstonesAreLimited(t *testing.T) {
 	s := state{records: make(map[uint64]record), learned: make(map[uint64]uint64)}
 	tombstone := func(id uint64) record {

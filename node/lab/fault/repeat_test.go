@@ -10,7 +10,7 @@ import (
 	"parking/node/member"
 )
 
-// A pause ends after its own duration, even if an earlier pause of the same node would end sooner.
+// The timer of an earlier pause must not cut a later pause short.
 func TestPauseAfterPause(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary := nodes[0], nodes[1]
@@ -22,7 +22,7 @@ func TestPauseAfterPause(t *testing.T) {
 			l.wantNoError(nodes[2].Resume(t.Context(), "gary"))
 			_, err = larry.Pause(t.Context(), "gary", 10*time.Second, "pause gary 10s")
 			l.wantNoError(err)
-			l.sleep(9 * time.Second) // longer than the rest of the first pause
+			l.sleep(9 * time.Second) // past the first pause's deadline
 			l.want("during the second pause", larry.inForce(), "pause gary 10s on gary")
 			l.sleep(2 * time.Second)
 			l.want("signals", l.signals, "[stop gary continue gary stop gary continue gary]")
@@ -36,8 +36,8 @@ func TestPauseAfterPause(t *testing.T) {
 	})
 }
 
-// If a process cannot be stopped, no fault is in force. If it cannot be resumed now, the user learns that. If larry
-// cannot list the processes of its host for a while, it forgets no pause.
+// A failed stop signal must leave no fault behind. While the host's processes can't be listed, Resume must fail and the
+// pause must be remembered.
 func TestSignalsFail(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		larry := nodes[0]
@@ -62,7 +62,7 @@ func TestSignalsFail(t *testing.T) {
 	})
 }
 
-// A node pauses itself with the help of another node on its host that accepts faults.
+// To pause itself, a node needs a neighbour that accepts faults.
 func TestPauseNeedsHelper(t *testing.T) {
 	inLab(t, "larry! gary harry far@", func(t *testing.T, l *lab, nodes []*node) {
 		isolated, err := nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
@@ -72,7 +72,7 @@ func TestPauseNeedsHelper(t *testing.T) {
 		l.want("signals", l.signals, "[stop gary continue gary]")
 		_, err = nodes[3].Pause(t.Context(), "far", time.Second, "pause far 1s")
 		l.wantRefusal(err, "cannot pause far: no other node on its host could resume it")
-		l.change(func() { nodes[2].status = member.Failed }) // as behind a partition
+		l.change(func() { nodes[2].status = member.Failed }) // as if behind a partition
 		_, err = nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
 		l.wantNoError(err)
 		l.sleep(3 * time.Second)
@@ -82,7 +82,7 @@ func TestPauseNeedsHelper(t *testing.T) {
 	})
 }
 
-// Each command refuses unknown nodes and values beyond its limits, and accepts the values at the limits.
+// Commands must reject unknown nodes and out-of-range values, but accept values exactly at the limit.
 func TestLimitsOfFaults(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		larry := nodes[0]
@@ -126,7 +126,7 @@ func TestLimitsOfFaults(t *testing.T) {
 	})
 }
 
-// A node stores up to fault.MaxFaults faults. If one endpoint of a link has no room, the other endpoint does not keep the fault.
+// If one endpoint already holds MaxFaults faults, the injection must fail and the other endpoint must not retain the fault.
 func TestManyFaults(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary := nodes[0], nodes[1]

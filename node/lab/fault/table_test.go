@@ -10,8 +10,7 @@ import (
 	"parking/node/lab/fault"
 )
 
-// An Effect can have any of its fields. Each of them must reach the table, the text for users, and the answer to the
-// question whether the fault hinders the nodes, also if another fault affects the same link.
+// Every field of Effect must be handled by Hinders, String and the table, even when other faults share the link.
 func TestEachFieldOfAnEffect(t *testing.T) {
 	hindering := map[string]bool{"Cut": true, "Drop": true, "Delay": true, "DropPushes": true, "Dup": false, "Jitter": false}
 	texts := make(map[string]string)
@@ -49,7 +48,6 @@ func TestEachFieldOfAnEffect(t *testing.T) {
 	}
 }
 
-// Each field has limits. Values exactly at a limit are valid, and the next ones are not.
 func TestLimitsOfEffects(t *testing.T) {
 	for _, c := range []struct {
 		e       fault.Effect
@@ -82,7 +80,7 @@ func TestLimitsOfEffects(t *testing.T) {
 	}
 }
 
-// Users heal the links of many faults one after the other. Each healed link works again, and the others stay broken.
+// Healing one link must remove it from every fault in a full table, and leave the other links faulty.
 func TestHealLinkByLink(t *testing.T) {
 	table := new(fault.Table)
 	names := []string{"larry", "gary", "harry", "moe"}
@@ -103,7 +101,7 @@ func TestHealLinkByLink(t *testing.T) {
 	}
 	for i, to := range names[1:] {
 		link := fault.Link{From: "larry", To: to}
-		for round, want := range []int{fault.MaxFaults, 0} { // the second time, nothing is left to heal
+		for round, want := range []int{fault.MaxFaults, 0} { // the second round has nothing left to heal
 			links, healings := table.Remove(func(_ fault.Fault, l fault.Link) bool { return l == link })
 			if len(healings) != want || !slices.Equal(links, []fault.Link{link}[:min(1, want)]) {
 				t.Errorf("round %d heals %v of %d faults, want %v of %d", round, links, len(healings), link, want)

@@ -20,7 +20,7 @@ import (
 	"parking/node/member"
 )
 
-// A pair is two hosts in virtual time. Only the host larry applies faults.
+// A pair is two hosts in virtual time, of which only larry applies faults.
 type pair struct {
 	larry  *fault.Transport
 	gary   *simnet.Host
@@ -28,7 +28,7 @@ type pair struct {
 	t      *testing.T
 }
 
-// oneWay is the travel time of a packet without faults.
+// oneWay is the latency of a healthy link.
 const oneWay = time.Millisecond
 
 func inPair(t *testing.T, f func(*pair)) {
@@ -68,14 +68,13 @@ func (p *pair) inject(e fault.Effect, on ...fault.Link) {
 
 func (p *pair) heal() { p.faults.Remove(func(fault.Fault, fault.Link) bool { return true }) }
 
-// sendPackets sends n packets from larry to gary. It returns the travel times of the packets that have
-// arrived.
+// sendPackets sends n packets from larry to gary and returns the latency of each one that arrives.
 func (p *pair) sendPackets(n int) (after []time.Duration) {
 	began := time.Now()
 	for i := range n {
 		a := member.Address{Addr: p.gary.Addr(), Name: "gary"}
 		if i%2 == 1 {
-			a.Name = "" // as in a join
+			a.Name = "" // as during a join, when the name is unknown
 		}
 		if _, err := p.larry.WriteToAddress([]byte{byte(i)}, a); err != nil {
 			p.t.Fatal(err)
@@ -127,7 +126,7 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-// A packetCounter is a transport that only counts the packets that a node sends.
+// A packetCounter is a stub transport that counts and discards packets.
 type packetCounter struct {
 	member.Transport
 	sent atomic.Int64
@@ -140,8 +139,8 @@ func (c *packetCounter) WriteToAddress([]byte, member.Address) (time.Time, error
 
 func (c *packetCounter) Shutdown() error { return nil }
 
-// At most maxDelayedPackets packets of a node are late at the same time, and any further ones get lost. This happens only
-// while the memory is full, so a delayed link never stops for good.
+// Packets beyond the maxDelayedPackets already in flight must be dropped. The capacity must come back as they are
+// delivered, or a delayed link would eventually go dead.
 func TestManyLatePackets(t *testing.T) {
 	const maxLate = 1 << 14
 	synctest.Test(t, func(t *testing.T) {
@@ -166,8 +165,7 @@ func TestManyLatePackets(t *testing.T) {
 	})
 }
 
-// A node ends while it dials, while a user waits for bytes, and while packets are late. Dials and reads fail at once,
-// and the node sends nothing more.
+// Shutdown must fail pending dials and reads immediately, and discard delayed packets.
 func TestShutdownWhileBusy(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, _ := p.stream()
@@ -211,7 +209,7 @@ func TestShutdownWhileBusy(t *testing.T) {
 	})
 }
 
-// A cut from gary to larry does not affect packets from larry to gary.
+// A cut from gary to larry must not affect packets going the other way.
 func TestPacketsOneWay(t *testing.T) {
 	inPair(t, func(p *pair) {
 		p.inject(fault.Effect{Cut: true}, toLarry)
@@ -221,7 +219,7 @@ func TestPacketsOneWay(t *testing.T) {
 	})
 }
 
-// stream opens a stream from larry to gary. It returns larry's endpoint, then gary's.
+// stream dials gary from larry. near is larry's end, and far is gary's.
 func (p *pair) stream() (near, far net.Conn) {
 	p.t.Helper()
 	near, err := p.larry.DialAddressTimeout(member.Address{Addr: p.gary.Addr(), Name: "gary"}, time.Second)
@@ -231,7 +229,7 @@ func (p *pair) stream() (near, far net.Conn) {
 	return near, <-p.gary.StreamCh()
 }
 
-// read returns the next data from c. It waits for d at most.
+// read reads once from c, with a timeout of d.
 func read(c net.Conn, d time.Duration) (string, error) {
 	_ = c.SetReadDeadline(time.Now().Add(d))
 	defer func() { _ = c.SetReadDeadline(time.Time{}) }()
@@ -263,9 +261,8 @@ func wantNothing(t *testing.T, c net.Conn, d time.Duration) {
 	}
 }
 
-// A cut in one direction stops streams in both directions, and dials time out. After the heal a stream is
-// reset if larry wrote to it during the cut. Any other stream goes on, and delivers what gary wrote during
-// the cut.
+// A cut in either direction must block streams both ways and make dials time out. After the heal, a stream must be
+// reset if larry wrote to it during the cut. Otherwise it must resume, and deliver what gary wrote meanwhile.
 func TestCutStreams(t *testing.T) {
 	for _, cut := range [][]fault.Link{{toGary}, {toLarry}, {toGary, toLarry}} {
 		for _, busy := range []bool{false, true} {
@@ -275,7 +272,7 @@ func TestCutStreams(t *testing.T) {
 					write(t, near, "a")
 					wantRead(t, far, time.Second, "a")
 					heard := make(chan string, 1)
-					if !busy { // the cut begins during a read
+					if !busy { // start the cut during a pending read
 						go func() {
 							got, err := read(near, time.Hour)
 							heard <- fmt.Sprint(got, err)
@@ -315,7 +312,7 @@ func TestCutStreams(t *testing.T) {
 	}
 }
 
-// If a stream has lost bytes during a cut, a waiting Read fails at the end of the cut.
+// If a stream lost bytes during a cut, a pending Read must fail when the cut heals.
 func TestReadFailsAfterCut(t *testing.T) {
 	inPair(t, func(p *pair) {
 		c, err := p.larry.DialTimeout(p.gary.Addr(), time.Second)
@@ -349,7 +346,7 @@ func TestReadFailsAfterCut(t *testing.T) {
 	})
 }
 
-// If a dial begins while the link is cut, it waits and succeeds after the heal.
+// A dial started during a cut must succeed if the cut heals in time.
 func TestDialAcrossAHeal(t *testing.T) {
 	inPair(t, func(p *pair) {
 		p.inject(fault.Effect{Cut: true}, toGary)
@@ -360,8 +357,7 @@ func TestDialAcrossAHeal(t *testing.T) {
 	})
 }
 
-// A delay affects each write, in both directions. Writes arrive in order, and a write can leave before the
-// previous one has arrived.
+// Delays must apply in both directions and preserve order. Writes must be pipelined, so that their delays don't add up.
 func TestSlowStreams(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, far := p.stream()
@@ -402,7 +398,7 @@ func TestSlowStreams(t *testing.T) {
 	})
 }
 
-// A link that loses packets delays the bytes of a stream, but all of them arrive.
+// Packet loss must delay a stream's bytes without losing any.
 func TestLossOnStreams(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, far := p.stream()
@@ -422,7 +418,7 @@ func TestLossOnStreams(t *testing.T) {
 	})
 }
 
-// Delayed bytes still arrive after Close. Then the stream ends.
+// Bytes still delayed at Close must be delivered before EOF.
 func TestCloseOfSlowStream(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, far := p.stream()
@@ -445,7 +441,7 @@ func TestCloseOfSlowStream(t *testing.T) {
 	})
 }
 
-// A slow stream keeps a limited number of bytes. Further writes wait until their deadline.
+// A delayed stream's buffer must be bounded. Once it is full, writes block until their deadline.
 func TestSlowStreamIsLimited(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, _ := p.stream()
@@ -469,7 +465,7 @@ func TestSlowStreamIsLimited(t *testing.T) {
 	})
 }
 
-// After a heal, packets, bytes and dials that are on their way wait only for the delay that remains.
+// After a heal, in-flight packets, bytes and dials must wait only for the delay of the remaining faults.
 func TestHealHastensWhatIsLate(t *testing.T) {
 	for _, remains := range []time.Duration{0, 100 * time.Millisecond} {
 		inPair(t, func(p *pair) {
