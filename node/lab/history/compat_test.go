@@ -8,8 +8,8 @@ import (
 	"parking/lot"
 )
 
-// A node of the release 1d11378 calls a log with a newer kind of record damaged, and takes a member for dead unless its
-// status begins with "alive".
+// New records must be Member records whose text begins with "alive". Release 1d11378 treats an unknown kind of record
+// as damage, and any other status as a dead member.
 func TestEarlierReleasesIgnoreNewRecords(t *testing.T) {
 	want := lot.ChangeID{Host: lot.Host{Node: "larry", Incarnation: 7}, Seq: 12}
 	loaded := LoadedEntry(time.Now(), want, "A is 1")

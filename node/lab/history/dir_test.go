@@ -12,14 +12,14 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// addDeadProcess creates the history of a process that died some time ago, and returns the path of its file.
+// addDeadProcess creates a history file of the given size and age, and returns its path.
 func addDeadProcess(t *testing.T, d *Dir, host lot.Host, ago time.Duration, size int64) string {
 	t.Helper()
 	path := d.segmentPath(host, 0)
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(path, size); err != nil { // creates a sparse file, which needs no space on the disk
+	if err := os.Truncate(path, size); err != nil { // sparse, so it takes no disk space
 		t.Fatal(err)
 	}
 	at := time.Now().Add(-ago)
@@ -29,7 +29,7 @@ func addDeadProcess(t *testing.T, d *Dir, host lot.Host, ago time.Duration, size
 	return path
 }
 
-// A directory keeps only the latest histories, limited by their number and by their total size.
+// The oldest histories must be deleted once their number or total size exceeds the limit.
 func TestTheLatestHistoriesAreKept(t *testing.T) {
 	for _, c := range []struct {
 		what string
@@ -41,7 +41,7 @@ func TestTheLatestHistoriesAreKept(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			d := NewDir(t.TempDir(), "g")
-			all := make([]string, c.kept+10) // the paths of the files, latest first
+			all := make([]string, c.kept+10) // paths, newest first
 			for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(len(all)) {
 				all[i] = addDeadProcess(t, d, lot.Host{Node: fmt.Sprintf("node-%d", i), Incarnation: 1}, time.Duration(i+1)*time.Minute, c.size)
 			}

@@ -16,10 +16,10 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// firstSegment is the name of the first file of larry's history in the cluster g.
+// firstSegment is the file name of larry's first segment in cluster g.
 var firstSegment = NewDir("", "g").segmentPath(larry, 0)
 
-// CIFS and FUSE may interrupt any call. Here they interrupt each one once.
+// On CIFS and FUSE, any system call may fail with EINTR and must be retried. Here each one fails once.
 func TestInterruptedCalls(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"flock", "mmap", "fstatfs"}, Error: "EINTR", When: "1+2", Files: []string{firstSegment}}
 	fulldisk.Inject(t, fault, func(dir string) {
@@ -33,14 +33,14 @@ func TestInterruptedCalls(t *testing.T) {
 			t.Errorf("the archive has %+v, %v; want one log of a live process", stored, err)
 		}
 		s := l.segments[0].(*mapped.File)
-		s.Spare = math.MaxUint64 >> 1 // more bytes than any disk has
+		s.Spare = math.MaxUint64 >> 1 // more than any disk holds
 		if err := s.Room(mapped.GrowthSize + 1); !errors.Is(err, mapped.ErrAlmostFull) {
 			t.Errorf("on a disk that is almost full: %v", err)
 		}
 	})
 }
 
-// A file system that reports no size is not full. A tmpfs without a limit is one of them.
+// A file system that reports no size, such as an unlimited tmpfs, must not be treated as full.
 func TestDiskWithoutSize(t *testing.T) {
 	fulldisk.Run(t, 0, func(d *fulldisk.Disk) {
 		l, err := NewLog(NewDir(d.Dir, "g"), larry, "crdt")
@@ -61,8 +61,8 @@ func TestMappingRefused(t *testing.T) {
 	})
 }
 
-// checkStoppedLog writes two records, calls stop, which must make the log's memory fault, and writes three more. The
-// log must count them as on any full disk. After the end of the process, its files must show that records are missing.
+// checkStoppedLog writes two records, calls stop, and writes three more. stop must make writes to the log's memory
+// fault. The log must count the three as missing, and its files must still show a loss after Close.
 func checkStoppedLog(t *testing.T, dir string, stop func(*Log)) {
 	t.Helper()
 	archive := NewDir(dir, "g")
@@ -107,7 +107,8 @@ func TestFullBtrfs(t *testing.T) {
 	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) { checkStoppedLog(t, d.Dir, func(*Log) { d.Fill() }) })
 }
 
-// Read-only memory faults as that of a full btrfs does. The first write to fail is a record, or a heartbeat.
+// Writing to read-only memory faults just as it does on a full btrfs. The log must survive whether a record or a
+// heartbeat faults first.
 func TestWritesFault(t *testing.T) {
 	for _, first := range []func(*Log){func(*Log) {}, (*Log).Heartbeat} {
 		checkStoppedLog(t, t.TempDir(), func(l *Log) {
@@ -119,7 +120,7 @@ func TestWritesFault(t *testing.T) {
 	}
 }
 
-// If another program shortens the file, even reads fault.
+// If another program truncates the file, even reads fault. The log must report damage rather than crash.
 func TestSegmentShortenedFromOutside(t *testing.T) {
 	archive := newDir(t)
 	l, err := NewLog(archive, larry, "crdt")

@@ -10,8 +10,8 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// A segment has space on the disk for all its bytes before the log writes to them. Otherwise a full disk would kill the
-// process, because the log writes to mapped memory.
+// A segment must allocate disk space before the log uses it. The log writes to mapped memory, so a full disk would
+// otherwise kill the process.
 func TestSegmentOnFullDisk(t *testing.T) {
 	const growthSize = mapped.GrowthSize
 	for name, c := range map[string]struct {

@@ -24,7 +24,7 @@ var larry = lot.Host{Node: "larry", Incarnation: 0x1234567890abcdef}
 
 func newDir(t testing.TB) *Dir { return NewDir(filepath.Join(t.TempDir(), "history"), "g") }
 
-// records returns copies of all records of a history.
+// records returns copies of h's records.
 func records(h History) (out []Record) {
 	for _, r := range h.Records.All() {
 		out = append(out, *r)
@@ -34,7 +34,7 @@ func records(h History) (out []Record) {
 
 func timeAt(ms int64) time.Time { return time.UnixMilli(1700000000000 + ms) }
 
-// samples returns a record of each kind.
+// samples returns one record of each kind.
 func samples() []Record {
 	gary := lot.Host{Node: "gary", Incarnation: 7}
 	return []Record{
@@ -51,13 +51,13 @@ func samples() []Record {
 	}
 }
 
-// A release has written this segment, with the samples. Later versions of parking must still read it.
+// releasedSegment holds the samples as written by a released version. Later versions must still be able to read it.
 const releasedSegment = "cGFya2hpczH2AAAAAAAAACCOHhgkCgYAAAAAAAAAAAABgIDygYOJhQYABWxhcnJ5782rkHhWNBIABGNyZHQD0A8BxgEHQUJDIDEy" +
 	"MwIC0A8ABGdhcnkHAAAAAAAAAAEEBNAPAioHQUJDIDEyMwAF0A8DAgZzcGFjZXMOCGZvdW5kaW5nBtAPBAIHoB8C0A8BCnRyYWNr" +
 	"X2V4aXQBWAEGYWJzZW50AgMBBAjQDwVlbnRlcgFZAwRmdWxsEhIJ0A8ECtAPBAvQD4CAgICAgICAgAEMaXNvbGF0ZSBnYXJ5DNAP" +
 	"BQAN0A8CBmZhaWxlZA7QDwRsZWZ0"
 
-// Nodes of a cluster can have different versions, and exchange their histories. So the format never changes.
+// The format must never change, because nodes running different versions exchange histories.
 func TestFormatIsStable(t *testing.T) {
 	want, err := base64.StdEncoding.DecodeString(releasedSegment)
 	if err != nil {
@@ -93,7 +93,7 @@ func TestFormatIsStable(t *testing.T) {
 	}
 }
 
-// A log keeps one record of many reads of the same state: the read that began last.
+// Repeated reads of the same state must be coalesced into one record, that of the read that began last.
 func TestManyReadsAreOneRecord(t *testing.T) {
 	l, err := NewLog(newDir(t), larry, "raft")
 	if err != nil {
@@ -103,7 +103,7 @@ func TestManyReadsAreOneRecord(t *testing.T) {
 		l.Add(AnsweredRead(timeAt(int64(i)), 5))
 		l.Heartbeat()
 	}
-	l.Add(AnsweredRead(timeAt(50), 5)) // began earlier, but has its answer later
+	l.Add(AnsweredRead(timeAt(50), 5)) // began earlier but finished later
 	l.Add(AnsweredRead(timeAt(200), 6))
 	h, _ := Read(l.Segments())
 	all := records(h)
@@ -158,7 +158,7 @@ func TestReadReturnsWhatWasWritten(t *testing.T) {
 		return h
 	}
 	read(l.Segments())
-	stored, err := a.Stored() // before the writer closes the log
+	stored, err := a.Stored() // while the log is still open
 	if err != nil || len(stored) != 1 || stored[0].Host != larry || !stored[0].Alive {
 		t.Fatalf("stored %v %v", stored, err)
 	}
@@ -168,7 +168,7 @@ func TestReadReturnsWhatWasWritten(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	l.Add(Record{Kind: Ended}) // must do nothing after Close
+	l.Add(Record{Kind: Ended}) // must be a no-op after Close
 	if stored, err = a.Stored(); err != nil || len(stored) != 1 || stored[0].Alive {
 		t.Errorf("after it ended: %v %v", stored, err)
 	}
@@ -229,8 +229,8 @@ func TestStallIsRecordedAsAFault(t *testing.T) {
 	})
 }
 
-// A long log drops its oldest segment and counts the missing records. Each segment lists the changes
-// that arrived before it.
+// A long log must drop its oldest segment and count the lost records. The checkpoint that starts each segment must
+// still cover the earlier changes.
 func TestLongLogDropsItsOldestSegment(t *testing.T) {
 	a := newDir(t)
 	l, err := NewLog(a, larry, "crdt")
@@ -238,7 +238,7 @@ func TestLongLogDropsItsOldestSegment(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Add(Record{Kind: Saw, Host: lot.Host{Node: "gary", Incarnation: 7}, First: 41, Last: 41})
-	plate := lot.Plate(strings.Repeat("ABC 12345 ", 18)) // longer than any real plate, to fill segments sooner
+	plate := lot.Plate(strings.Repeat("ABC 12345 ", 18)) // longer than real plates, to fill segments sooner
 	n := 3 * SegmentSize / uint64(len(plate)+4)
 	for i := uint64(1); i <= n; i++ {
 		l.Add(Record{Kind: Entered, First: i, Last: i, Plate: plate, Stamp: i})
@@ -294,7 +294,7 @@ func TestRecordsAreCountedIfTheDiskIsFull(t *testing.T) {
 	}
 }
 
-// A log stops before the disk is full, because nodes need other files there.
+// A log must stop growing before the disk is full, to leave room for the node's other files.
 func TestLogLeavesSpaceOnTheDisk(t *testing.T) {
 	a := NewDir(t.TempDir(), "g")
 	l, err := NewLog(a, larry, "crdt")
@@ -303,7 +303,7 @@ func TestLogLeavesSpaceOnTheDisk(t *testing.T) {
 	}
 	defer l.Close()
 	s := l.segments[0].(*mapped.File)
-	s.Spare = math.MaxUint64 >> 1 // more bytes than any disk has
+	s.Spare = math.MaxUint64 >> 1 // more than any disk holds
 	const n = 100_000
 	for i := uint64(1); i <= n; i++ {
 		l.Add(Record{Kind: Entered, First: i, Last: i, Plate: "ABC 1234567", Stamp: i})

@@ -16,7 +16,7 @@ import (
 	"parking/lot"
 )
 
-// After each restart, a log has only the later records, and numbers and arrivals begin anew.
+// Restart must discard all records, including buffered ones, and forget which changes have been seen.
 func TestRestart(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7}
 	a := newDir(t)
@@ -28,7 +28,7 @@ func TestRestart(t *testing.T) {
 	for round := range 4 {
 		l.Add(Record{Kind: Saw, Host: gary, First: 1, Last: 3})
 		l.Add(Record{Kind: Other, First: 1, Last: 1})
-		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // not written yet
+		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // still buffered
 		h, ok := Read(l.Segments())
 		switch got := records(h); {
 		case !ok:
@@ -45,7 +45,7 @@ func TestRestart(t *testing.T) {
 			t.Errorf("round %d: the second arrival has Last = %d, want %d", round, got[2].Last, 4+round)
 		}
 
-		l.Add(Record{Kind: Saw, Host: gary, First: 100, Last: 100}) // not written yet
+		l.Add(Record{Kind: Saw, Host: gary, First: 100, Last: 100}) // still buffered
 		l.Restart()
 		if h, ok := Read(l.Segments()); !ok || h.Records.Len() != 0 || h.Missing != 0 || h.Damaged {
 			t.Errorf("round %d: after a restart the log has %+v", round, records(h))
@@ -53,12 +53,12 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// A brokenArchive has segments that refuse to grow beyond a limit, and can refuse new segments.
+// A brokenArchive limits the size and number of its segments. Closing one always fails.
 type brokenArchive struct {
 	*Dir
-	room   int // the size of all later segments
-	begins int // how many segments may still begin
-	open   int // segments that nobody has closed
+	room   int // size limit for new segments
+	begins int // remaining successful Begin calls
+	open   int // segments not yet closed
 }
 
 type brokenSegment struct {
@@ -91,12 +91,12 @@ func (s brokenSegment) Close() error {
 	return errors.Join(s.Segment.Close(), errDisk)
 }
 
-// Wherever the archive fails, a log counts each record that it drops, and closes each segment once.
+// Wherever the archive fails, the log must count every dropped record and close each segment exactly once.
 func TestArchiveFails(t *testing.T) {
 	for _, c := range []struct{ room, begins, records, missing int }{
 		{SegmentSize, 0, -1, 0},
 		{headerSize - 1, 1, -1, 0},
-		{200, 1, 0, 0}, // room for some of the records
+		{200, 1, 0, 0}, // only some of the records fit
 		{SegmentSize, 1, 10, 0},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestArchiveFails(t *testing.T) {
 	}
 }
 
-// A pause counts as a fault only if it is longer than stallThreshold.
+// A gap between heartbeats must count as a fault only if it exceeds stallThreshold.
 func TestLimitOfStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := NewLog(newDir(t), larry, "crdt")
@@ -150,7 +150,7 @@ func TestLimitOfStall(t *testing.T) {
 	})
 }
 
-// A reader gets all sound segments, and learns of each kind of damage.
+// Read must report every kind of damage, and still return the intact records.
 func TestDamagedSegments(t *testing.T) {
 	segment := func(host lot.Host, more ...Record) string {
 		l, err := NewLog(newDir(t), host, "crdt")
@@ -200,7 +200,7 @@ func TestDamagedSegments(t *testing.T) {
 	}
 }
 
-// A reader can add records to a history that it has read. They keep all their fields, and the history counts them.
+// Records added to a history after Read must keep their fields and be counted, without affecting earlier copies.
 func TestAddedRecords(t *testing.T) {
 	l, _ := NewLog(newDir(t), larry, "crdt")
 	l.Add(samples()[0])
@@ -230,7 +230,7 @@ func TestAddedRecords(t *testing.T) {
 	}
 }
 
-// A text of maxText bytes stays whole, and a longer one loses its end. The records after it are sound.
+// Text longer than maxText must be truncated without corrupting later records.
 func TestLongTexts(t *testing.T) {
 	l, _ := NewLog(newDir(t), larry, "crdt")
 	for _, n := range []int{maxText, maxText + 1, 5 * maxText} {
@@ -250,8 +250,8 @@ func TestLongTexts(t *testing.T) {
 	}
 }
 
-// A directory has the histories of several processes and clusters, and other files. Stored lists the processes of its
-// own cluster by name and incarnation, with their segments in the order of their numbers, even from 9 to 10.
+// Stored must list only its own cluster's processes, sorted by name and incarnation, and ignore stray files. Segments
+// must sort numerically, so that 10 follows 9.
 func TestDirWithManyFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history")
 	a, other := NewDir(path, "g"), NewDir(path, "other")
@@ -265,7 +265,7 @@ func TestDirWithManyFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 5 {
-			l.Restart() // begins two segments
+			l.Restart() // starts two segments
 		}
 		l.Add(Record{Kind: Ended, Text: "end"})
 		l.Close()
@@ -320,7 +320,7 @@ func TestDirWithManyFiles(t *testing.T) {
 	}
 }
 
-// While a log closes, other goroutines still use it. Nobody waits for ever, and readers find whole records.
+// Closing a log while it's in use must not deadlock or expose a partial record.
 func TestUseWhileLogCloses(t *testing.T) {
 	a := newDir(t)
 	l, err := NewLog(a, larry, "crdt")
@@ -346,7 +346,7 @@ func TestUseWhileLogCloses(t *testing.T) {
 			}
 		})
 	}
-	for range cap(busy) { // waits until each goroutine is busy
+	for range cap(busy) { // let the writers get going
 		<-busy
 	}
 	if err := l.Close(); err != nil {

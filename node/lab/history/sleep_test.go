@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// ago returns a time that lies in the past by different amounts on the wall clock and on the monotonic clock. Package time
-// has no way to make one.
+// ago returns a past time whose age differs between the wall clock and the monotonic clock. Package time can't
+// construct one, hence unsafe.
 func ago(t *testing.T, wall, monotonic time.Duration) time.Time {
 	t.Helper()
 	now := time.Now()
