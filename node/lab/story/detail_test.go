@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/internal/shape"
 )
 
-// A story repeats each kind of fault with the command that injected it, and knows which links the fault affects.
+// Each fault description must yield a command that reproduces the fault, and the set of affected links.
 func TestFaultsAreParsed(t *testing.T) {
 	const aroundGary, halves = "gary<>harry gary<>larry gary<>moe", "gary<>harry gary<>moe harry<>larry larry<>moe"
 	for _, c := range []struct{ text, command, links, effect string }{
@@ -45,7 +45,7 @@ func TestFaultsAreParsed(t *testing.T) {
 	}
 }
 
-// A story lists up to 20 vehicles at its end. If there are more, it only counts them.
+// A story's final check must list up to maxListed plates. Beyond that, it must only count the vehicles.
 func TestListedVehicles(t *testing.T) {
 	for _, count := range []int{0, 1, maxListed, maxListed + 1} {
 		c := newCluster(t)
@@ -71,8 +71,7 @@ func TestListedVehicles(t *testing.T) {
 	}
 }
 
-// A user changes the number of nodes that must confirm each change. The story repeats this before the next change, and
-// only if the number differs.
+// A story must insert "set ack" before a change only if that node's ack level has changed.
 func TestConfirmations(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -105,7 +104,7 @@ func TestConfirmations(t *testing.T) {
 	}
 }
 
-// A node ends in several ways. The story ends it with the same command, each time.
+// However a node exited, the story must stop it with the matching command.
 func TestEndsOfNodes(t *testing.T) {
 	c := newCluster(t)
 	larry := c.start("larry", 0, 100)
@@ -137,7 +136,7 @@ func TestEndsOfNodes(t *testing.T) {
 	}
 }
 
-// Only the settings that differ from the defaults become flags of the first node.
+// The first node must get flags only for non-default settings.
 func TestFlagsOfFirstNode(t *testing.T) {
 	for _, c := range []struct {
 		ledger string
@@ -154,8 +153,7 @@ func TestFlagsOfFirstNode(t *testing.T) {
 	}
 }
 
-// If several nodes start at the same moment, only one of them has recorded the settings of the lot, and this may not be
-// the first one.
+// When nodes start together, only one records the lot's settings. The story must find them even if that node isn't the first.
 func TestFlagsOfOtherNode(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 3), c.start("gary", 0, 0)
@@ -167,13 +165,14 @@ func TestFlagsOfOtherNode(t *testing.T) {
 	}
 }
 
-// A killed process cannot record its end. In the story, it ends when it was last seen, so before the node starts again.
+// A killed process can't record its exit. The story must kill it when it was last seen, so that the kill precedes the
+// restart.
 func TestQuickRestart(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
 	larry.types("track_entry", "A", 1)
 	gary.last, gary.hasEnded = c.now, true
-	c.now = c.now.Add(time.Millisecond - time.Second) // start adds a second
+	c.now = c.now.Add(time.Millisecond - time.Second) // start advances the clock by a second
 	c.start("gary", 0, 0).types("track_exit", "A", 1)
 	text, err := Write(c.evidence())
 	if err != nil || !strings.Contains(text, "\nkill gary\nrestart gary\n") {
@@ -181,8 +180,8 @@ func TestQuickRestart(t *testing.T) {
 	}
 }
 
-// If a gate moves from a running node to another, then a user has moved it. But if the node leaves soon afterwards,
-// then it has handed its gates over itself.
+// When a gate moves off a running node, the story must attribute that to a user, unless the node left soon afterwards
+// and so was handing its gates over.
 func TestMovesByLeavingNodes(t *testing.T) {
 	for stayed, isMove := range map[time.Duration]bool{time.Second: false, leaveTime - 2*time.Second: false, leaveTime: true, time.Hour: true} {
 		w := newCluster(t)
@@ -198,11 +197,11 @@ func TestMovesByLeavingNodes(t *testing.T) {
 	}
 }
 
-// Users have loaded a saved lot. A script has no saved lot, so the user who loaded it types its entries.
+// A script can't refer to a saved lot, so loaded entries must become commands typed on the node that loaded them.
 func TestLoadedEntries(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
-	moe := lot.Host{Node: "moe", Incarnation: 99} // the author of the saved entries, and no process
+	moe := lot.Host{Node: "moe", Incarnation: 99} // synthetic author of the saved entries
 	c.now = c.now.Add(time.Second)
 	loaded := history.History{Host: moe, Ledger: "crdt", LoadedBy: gary.host, From: c.now, LastSeen: c.now}
 	for i := range 11 {
@@ -219,7 +218,7 @@ func TestLoadedEntries(t *testing.T) {
 	}
 }
 
-// The limit for records counts those of all histories together.
+// The record limit must apply to all histories combined.
 func TestLimitOfRecords(t *testing.T) {
 	c := newCluster(t)
 	c.start("larry", 0, 100)
@@ -237,7 +236,7 @@ func TestLimitOfRecords(t *testing.T) {
 	}
 }
 
-// Other nodes send their histories, which may be damaged. Write then returns an error or a story, and never panics.
+// Histories come from other nodes and may be damaged, so Write must never panic.
 func FuzzWrite(f *testing.F) {
 	c := newCluster(f)
 	larry, gary := c.start("larry", 0, 2), c.start("gary", 0, 0)

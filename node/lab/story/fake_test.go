@@ -10,24 +10,24 @@ import (
 	"parking/node/lab/history"
 )
 
-// A cluster writes histories as real nodes would. Its clock is simulated, and advances by a second before each step.
+// A cluster is a fake that writes histories as real nodes would. Its simulated clock advances by a second before each step.
 type cluster struct {
 	t       testing.TB
 	ledger  string
 	now     time.Time
 	archive *history.Dir
-	nodes   []*fakeNode // all that have ever run
-	faults  uint64      // the number of faults so far
+	nodes   []*fakeNode // including exited ones
+	faults  uint64      // faults injected so far
 }
 
 type fakeNode struct {
 	*cluster
 	host       lot.Host
 	log        *history.Log
-	late       time.Duration // by how much the clock of its host is behind
-	from, last time.Time     // when it started, and when it last ran
+	late       time.Duration // how far its clock is behind
+	from, last time.Time     // when it started and was last alive
 	hasEnded   bool
-	side       int // only nodes on the same side of a partition exchange changes
+	side       int // partition side; changes don't cross sides
 	changes    uint64
 	seen       map[lot.Host]uint64
 }
@@ -36,7 +36,7 @@ func newCluster(t testing.TB) *cluster {
 	return &cluster{t: t, ledger: "crdt", now: time.Date(2026, 3, 1, 8, 30, 0, 0, time.UTC), archive: history.NewDir(t.TempDir(), "test")}
 }
 
-// start starts a node. If it is the first, it records the settings of the lot and runs all gates.
+// start starts a node. The first node records the lot's settings and runs all gates.
 func (c *cluster) start(name string, late time.Duration, spaces int) *fakeNode {
 	c.now = c.now.Add(time.Second)
 	n := &fakeNode{cluster: c, host: lot.Host{Node: name, Incarnation: uint64(len(c.nodes)) + 1}, late: late, seen: make(map[lot.Host]uint64)}
@@ -56,15 +56,15 @@ func (c *cluster) start(name string, late time.Duration, spaces int) *fakeNode {
 	return n
 }
 
-// add writes a record with the present time of the node's clock.
+// add logs r, timestamped by the node's own clock.
 func (n *fakeNode) add(r history.Record) {
 	n.last = n.now.Add(-n.late)
 	r.Real = n.last
 	n.log.Add(r)
-	n.log.Heartbeat() // so that the log does not combine this record with the next one
+	n.log.Heartbeat() // keeps the log from merging r with the next record
 }
 
-// change records a change by this node, and returns its number.
+// change records a local change and returns its sequence number.
 func (n *fakeNode) change(r history.Record) uint64 {
 	n.changes++
 	r.First = n.changes
@@ -79,7 +79,7 @@ func (n *fakeNode) runGates(gates ...lot.GateID) {
 	}
 }
 
-// exchange sends all changes to the nodes that can receive them, a millisecond after they were made.
+// exchange advances the clock by a millisecond and delivers all changes within each side.
 func (c *cluster) exchange() {
 	c.now = c.now.Add(time.Millisecond)
 	for _, n := range c.nodes {
@@ -92,11 +92,10 @@ func (c *cluster) exchange() {
 	}
 }
 
-// types records a command that the user types at this node, and that succeeds.
+// types records a successful command typed on this node.
 func (n *fakeNode) types(command string, p lot.Plate, g lot.GateID) { n.typesAt(n, command, p, g) }
 
-// typesAt records a command that the user types at this node, but for which owner makes the change, because owner runs
-// the gate.
+// typesAt is like types, but the change is made by owner, which runs the gate.
 func (n *fakeNode) typesAt(owner *fakeNode, command string, p lot.Plate, g lot.GateID) {
 	n.now = n.now.Add(time.Second)
 	kind := history.Entered
@@ -108,7 +107,7 @@ func (n *fakeNode) typesAt(owner *fakeNode, command string, p lot.Plate, g lot.G
 	n.add(history.Record{Kind: history.Answered, Text: command, Plate: p, Gate: g, Host: owner.host, First: seq, Last: seq})
 }
 
-// sets records a set command that succeeds.
+// sets records a successful "set" command.
 func (n *fakeNode) sets(name string, value int) {
 	n.now = n.now.Add(time.Second)
 	seq := n.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: name, Value: value}})
@@ -116,13 +115,13 @@ func (n *fakeNode) sets(name string, value int) {
 	n.exchange()
 }
 
-// fails records a command that has changed nothing.
+// fails records a failed command.
 func (n *fakeNode) fails(code lot.Code, command string, p lot.Plate, g lot.GateID) {
 	n.now = n.now.Add(time.Second)
 	n.add(history.Record{Kind: history.Answered, Text: command, Plate: p, Gate: g, Code: code})
 }
 
-// cut injects a fault that cuts off some nodes from the others. It returns the function that ends the fault.
+// cut partitions the nodes in off from the rest, and returns a function that heals the partition.
 func (n *fakeNode) cut(text string, off ...*fakeNode) (heal func()) {
 	n.now = n.now.Add(time.Second)
 	n.faults++
@@ -144,7 +143,7 @@ func (n *fakeNode) cut(text string, off ...*fakeNode) (heal func()) {
 	}
 }
 
-// everywhere writes a record on this node, and then on all others.
+// everywhere logs r on this node, and shortly afterwards on the other running nodes.
 func (n *fakeNode) everywhere(r history.Record) {
 	n.add(r)
 	n.now = n.now.Add(5 * time.Millisecond)
@@ -155,7 +154,7 @@ func (n *fakeNode) everywhere(r history.Record) {
 	}
 }
 
-// notice records on each node that the nodes on other sides of the partition have the given status.
+// notice makes each node record status for the nodes across the partition.
 func (c *cluster) notice(status string) {
 	for _, n := range c.running() {
 		for _, o := range c.running() {
@@ -170,7 +169,7 @@ func (c *cluster) running() []*fakeNode {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *fakeNode) bool { return n.hasEnded })
 }
 
-// ends records the end of the node. If why is empty, the node is killed from outside and cannot write a record.
+// ends records the node's exit. An empty why means that it was killed and wrote no final record.
 func (n *fakeNode) ends(why string) {
 	n.now = n.now.Add(time.Second)
 	n.last = n.now.Add(-n.late)
@@ -184,7 +183,6 @@ func (n *fakeNode) ends(why string) {
 	}
 }
 
-// evidence returns the histories of all nodes.
 func (c *cluster) evidence() (histories []history.History, running map[lot.Host]bool) {
 	running = make(map[lot.Host]bool)
 	for _, n := range c.nodes {
@@ -198,7 +196,7 @@ func (c *cluster) evidence() (histories []history.History, running map[lot.Host]
 	return histories, running
 }
 
-// wantStory compares the story of the cluster, without its title.
+// wantStory fails the test unless the cluster's story, minus its title, is want.
 func (c *cluster) wantStory(want string) {
 	c.t.Helper()
 	got, err := Write(c.evidence())

@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// A flag appears once, even if a process has opened a lot twice, or two nodes of one start command have each opened one.
+// A flag must not be repeated, even if one process opened a lot twice or two nodes in the same "start" each opened one.
 func TestFlagsAppearOnce(t *testing.T) {
 	c := newCluster(t)
 	open := func(n *fakeNode, spaces int) {

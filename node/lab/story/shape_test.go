@@ -25,7 +25,8 @@ func (c *cluster) wantTruncationError() {
 	}
 }
 
-// An old node's truncated description is useless, but any new node's shape makes up for it.
+// An old node records only a truncated description of a long fault. The story must be refused unless a newer node
+// recorded the fault's shape.
 func TestLongFaultTypedAtOldNode(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -93,7 +94,7 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 	}
 }
 
-// When one node bridges many small sides, they may never converge, so a story that waited for it would fail.
+// A story must not await convergence when one node bridges many small sides, because they may never converge.
 func TestBridgedPartition(t *testing.T) {
 	for _, test := range []struct {
 		name      string
@@ -182,7 +183,8 @@ func TestFaultNamesNodeWithoutHistory(t *testing.T) {
 	}
 }
 
-// A kept fault still applies when such a node returns, so a story without it would have a different outcome.
+// A kept fault still applies when a node with no history returns. Omitting the fault would change the outcome, so the
+// story must be refused unless the fault was healed first.
 func TestNodeWithoutHistoryReturns(t *testing.T) {
 	for name, isHealedFirst := range map[string]bool{"behind the cut": false, "after the heal": true} {
 		t.Run(name, func(t *testing.T) {

@@ -55,8 +55,7 @@ larry> verdict
 `)
 }
 
-// The story restarts a node with the same directory if the node has read its lot from the disk, and otherwise with a
-// new directory.
+// A restart must reuse the data directory if the node recovered its lot from disk, and get a new one otherwise.
 func TestRestartsWithData(t *testing.T) {
 	c := newCluster(t)
 	start := func(data string, spaces int) *fakeNode {
@@ -71,7 +70,7 @@ func TestRestartsWithData(t *testing.T) {
 	larry.fails(lot.Present, "track_entry", "ABC 123", 1)
 	larry.ends("")
 	for _, n := range c.nodes {
-		n.side = 1 // the next process does not get their changes
+		n.side = 1 // hide their changes from the next process
 	}
 	larry = start(history.CreatedData, 0)
 	larry.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "spaces", Value: 3, Initial: true}})
@@ -96,7 +95,7 @@ larry> verdict
 `)
 }
 
-// The clocks of hosts can differ. This changes the order of the records, but not the story.
+// Clock skew reorders the records, but must not change the story.
 func TestClocksDiffer(t *testing.T) {
 	for _, late := range []time.Duration{0, -time.Hour, -3 * time.Second, 3 * time.Second, time.Hour} {
 		t.Run(late.String(), func(t *testing.T) {
@@ -145,7 +144,7 @@ gary> verdict
 	}
 }
 
-// Nodes of earlier releases record only that a fault has ended. The story then heals the links of this fault.
+// Older releases record only that a fault ended, not the heal command, so the story must heal that fault's links.
 func TestFaultsEndOneByOne(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -194,8 +193,8 @@ larry> verdict
 `)
 }
 
-// With the ledger raft, a node without a majority refuses all commands, and track_entry refuses a vehicle if the lot is
-// full. The group may carry out a request whose outcome was unknown, even after the heal.
+// Under Raft, a minority refuses all commands and track_entry fails in a full lot. The story must reproduce both, and
+// also a request with an unknown outcome that commits after the heal.
 func TestLedgerWithMajority(t *testing.T) {
 	c := newCluster(t)
 	c.ledger = "raft"
@@ -255,8 +254,7 @@ larry> verdict
 `)
 }
 
-// The story has a command for each gate that a user has moved. It has none for the gates that the nodes have moved
-// because another node died or left.
+// A story must include the gate moves that users made, but not those caused by a crash or a leave.
 func TestGates(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -316,8 +314,7 @@ larry> verdict
 `)
 }
 
-// Two users can type at almost the same moment. A node can also die before any other node has its last change.
-// The story says that timing decides both.
+// Near-simultaneous commands, and a crash before the last change has replicated, must be flagged as timing-dependent.
 func TestMilliseconds(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -349,7 +346,7 @@ gary> verdict
 `)
 }
 
-// Each event happens twice: a node dies and returns, users move a gate, cut a link, pause a node, and change a setting.
+// Restarts, gate moves, link faults, pauses and settings must all come out right the second time too.
 func TestEverythingTwice(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -454,8 +451,7 @@ larry> verdict
 `)
 }
 
-// A story has at most maxCommands commands of users. What the nodes do by themselves does not count, such as moving
-// gates after a crash.
+// Only users' commands count towards maxCommands, not what nodes do by themselves, such as starting gates.
 func TestLongestStory(t *testing.T) {
 	c := newCluster(t)
 	larry := c.start("larry", 0, maxCommands)
@@ -488,7 +484,7 @@ func TestNoStory(t *testing.T) {
 	unnamed, _ := crowd.evidence()
 	cut, damaged, invalid := session(), session(), session()
 	cut[1].Missing = 3
-	invalid[1].Records.Add([]history.Record{{Kind: history.Saw, Host: invalid[0].Host}}) // changes have numbers from 1
+	invalid[1].Records.Add([]history.Record{{Kind: history.Saw, Host: invalid[0].Host}}) // invalid: sequence numbers start at 1
 	damaged[0].Damaged = true
 	for name, tc := range map[string]struct {
 		histories []history.History
@@ -516,7 +512,8 @@ func TestNoStory(t *testing.T) {
 	}
 }
 
-// A user types at a node right after the shell's fg. No other node has recorded the end of the pause yet.
+// A command typed right after the shell's "fg" proves that the pause is over, even though no node has recorded that
+// yet. The story must resume the node first.
 func TestCommandEndsPause(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 2), c.start("gary", 0, 0)
@@ -529,7 +526,7 @@ func TestCommandEndsPause(t *testing.T) {
 	}
 }
 
-// A change takes its time on a slow link. So the story keeps both entries of a conflict, and expects neither answer.
+// On a slow link, two entries of one plate race. The story must keep both, without asserting the second one's result.
 func TestSlowLink(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -558,7 +555,7 @@ larry> verdict
 `)
 }
 
-// Two of five nodes reach each other, but have no majority.
+// Two nodes out of five can reach each other but have no quorum, so the story must expect a refusal.
 func TestMinorityOfTwo(t *testing.T) {
 	c := newCluster(t)
 	c.ledger = "raft"
@@ -589,7 +586,8 @@ dan> read --stale
 `)
 }
 
-// The story has each fault and each heal at the prompt at which the user has typed it, also if no node records an effect.
+// Faults and heals must appear at the prompt where they were typed, even if no node recorded their effect. A heal with
+// nothing to heal is dropped.
 func TestTypedFaults(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -623,7 +621,7 @@ gary> read
 `)
 }
 
-// The last sign of life of a paused process is older than its pause.
+// A process killed while paused was last seen before the pause, but the story must put the kill after it.
 func TestPausedNodeIsKilled(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
