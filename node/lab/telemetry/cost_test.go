@@ -14,9 +14,8 @@ import (
 	"parking/node/event"
 )
 
-// BenchmarkInstruments measures how much time the metrics add to a change by this replica, and to a merge of
-// changes by another node. Rounds with and without metrics alternate. Only the fastest round of each kind counts,
-// because other processes may slow down some rounds.
+// BenchmarkInstruments measures the overhead that metrics add to local changes and to merges. It alternates rounds with
+// and without metrics, and reports the fastest of each to filter out noise from other processes.
 func BenchmarkInstruments(b *testing.B) {
 	for _, group := range []int{1, 256} {
 		from := crdt.New(crdt.NewReplica("larry", 1), 1)
@@ -57,11 +56,10 @@ func BenchmarkInstruments(b *testing.B) {
 	}
 }
 
-// roundSize is the number of changes in a round.
+// roundSize is the number of changes per round.
 const roundSize = 1 << 11
 
-// compareCost reports how long f takes with and without metrics. If remote is true, f merges changes by another
-// node.
+// compareCost benchmarks f with and without metrics. Set remote if f merges another node's changes.
 func compareCost(b *testing.B, name string, remote bool, f func(*replica.Store)) {
 	b.Run(name, func(b *testing.B) {
 		off, on := new(event.Bus), new(event.Bus)
@@ -84,7 +82,7 @@ func compareCost(b *testing.B, name string, remote bool, f func(*replica.Store))
 	})
 }
 
-// BenchmarkEvents measures how long the metrics take to count the events of one received message.
+// BenchmarkEvents measures the cost of counting the events for one received message.
 func BenchmarkEvents(b *testing.B) {
 	bus := new(event.Bus)
 	countEvents(bus, promauto.With(nil))
@@ -96,7 +94,7 @@ func BenchmarkEvents(b *testing.B) {
 	}
 }
 
-// BenchmarkLibraries measures how long it takes to count what memberlist and Serf report for one packet.
+// BenchmarkLibraries measures the cost of recording memberlist's and Serf's metrics for one packet.
 func BenchmarkLibraries(b *testing.B) {
 	s := newSink(promauto.With(nil))
 	b.ReportAllocs()
@@ -106,7 +104,7 @@ func BenchmarkLibraries(b *testing.B) {
 	}
 }
 
-// An event on the bus allocates no memory, with or without metrics.
+// Emitting an event must not allocate, with or without metrics.
 func TestEventsDoNotAllocate(t *testing.T) {
 	changes := []lot.Change{{Kind: lot.Entered, At: time.Now()}}
 	for _, with := range []bool{false, true} {

@@ -20,7 +20,7 @@ import (
 	"parking/node/member"
 )
 
-// changes returns by how much each series has grown since the scrape before.
+// changes returns the difference from before for each series that changed.
 func (s scrape) changes(before scrape) scrape {
 	grown := maps.Clone(s)
 	maps.DeleteFunc(grown, func(series string, v float64) bool { return v == before[series] })
@@ -30,7 +30,7 @@ func (s scrape) changes(before scrape) scrape {
 	return grown
 }
 
-// Each event raises exactly the series that count it. The test emits each event twice, while its clock stands still.
+// Each event must increment exactly the expected series. Events are emitted twice, with the virtual clock stopped.
 func TestEachEventIsCounted(t *testing.T) { synctest.Test(t, testEachEvent) }
 
 func testEachEvent(t *testing.T) {
@@ -47,7 +47,7 @@ func testEachEvent(t *testing.T) {
 		got := now.changes(last)
 		last = now
 		for series := range got {
-			got[series] = float64(int(got[series]/2*1e6+.5)) / 1e6 // sums of durations have small errors
+			got[series] = float64(int(got[series]/2*1e6+.5)) / 1e6 // round off floating-point error
 		}
 		if !maps.Equal(got, want) {
 			t.Errorf("%+v raises %v, want %v", what, got, want)
@@ -57,7 +57,7 @@ func testEachEvent(t *testing.T) {
 	for _, code := range []lot.Code{lot.Full, lot.Present, lot.Absent, lot.Range, lot.Unreachable, lot.Unknown, lot.Usage, lot.Refused, lot.Broken} {
 		series, outcome := `parking_refusals_total{code="`+string(code)+`"}`, "refused"
 		switch code {
-		case lot.Broken: // no command has this code, but one of a newer version may
+		case lot.Broken: // stands in for a code from a newer version
 			series = `parking_refusals_total{code="other"}`
 		case lot.Unknown:
 			outcome = "unknown"
@@ -141,8 +141,8 @@ func testEachEvent(t *testing.T) {
 	}
 }
 
-// Each value that Serf or memberlist records goes into one metric of its own, in seconds or bytes. Other values, and
-// negative ones, change nothing.
+// Each Serf or memberlist metric must map to its own Prometheus metric, with times in seconds. Unknown keys and
+// negative values must be ignored.
 func TestEachLibraryMetricIsExported(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	sink, paths := telemetry.NewSink(promauto.With(registry))
@@ -206,7 +206,7 @@ func TestEachLibraryMetricIsExported(t *testing.T) {
 	}
 }
 
-// Each field of a node's state changes one series. A node that has not joined yet only says that it is not ready.
+// Every field of Gauges must show up as a metric. Until the node has joined, only parking_ready may appear.
 func TestEachGaugeIsExported(t *testing.T) {
 	var now node.Gauges
 	registry := prometheus.NewRegistry()

@@ -8,13 +8,13 @@ import (
 	"parking/node"
 )
 
-// Gatherer returns the source of the metrics that the handler serves.
+// Gatherer returns the registry behind the handler.
 func (t *Telemetry) Gatherer() prometheus.Gatherer { return t.registry }
 
 // CountEvents lets tests count the events on a bus without a node.
 var CountEvents = countEvents
 
-// NewSink returns a sink, and the names and labels of all metrics that it exports.
+// NewSink returns a sink and the go-metrics keys and labels that it accepts.
 func NewSink(f promauto.Factory) (s metrics.MetricSink, paths [][4]string) {
 	all := newSink(f)
 	for p := range all.record {
@@ -23,5 +23,5 @@ func NewSink(f promauto.Factory) (s metrics.MetricSink, paths [][4]string) {
 	return all, paths
 }
 
-// NewGauges returns a collector that reads the state of a node from a function.
+// NewGauges returns a collector that calls read instead of querying a node.
 func NewGauges(read func() node.Gauges) prometheus.Collector { return gauges{read} }

@@ -18,7 +18,6 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// A meteredNode is a running node with its metrics.
 type meteredNode struct {
 	*node.Node
 	*telemetry.Telemetry
@@ -37,13 +36,12 @@ func newMeteredNode(t *testing.T, cfg node.Config) *meteredNode {
 	return &meteredNode{n, metrics}
 }
 
-// options configure the nodes of a test.
 type options struct {
 	names  []string
 	change func(*node.Config)
 }
 
-// inCluster calls f with a cluster of real nodes, including Serf, in virtual time.
+// inCluster runs f on a cluster of real nodes, Serf included, in virtual time.
 func inCluster(t *testing.T, o options, f func(*testing.T, []*meteredNode)) {
 	t.Helper()
 	seed := testkit.Seed(t)
@@ -93,8 +91,7 @@ func haveSameState(all []*meteredNode) bool {
 	return true
 }
 
-// A scrape maps the name and labels of each series, such as a{b="c"}, to the value of the series. A histogram with
-// the name a has the series a_count and a_sum.
+// A scrape maps series, written as a{b="c"}, to their values. A histogram or summary a appears as a_count and a_sum.
 type scrape map[string]float64
 
 func (n *meteredNode) scrape(t *testing.T) scrape {
@@ -138,7 +135,7 @@ func gather(t *testing.T, from prometheus.Gatherer) scrape {
 	return s
 }
 
-// sumSeries returns the sum of a series over all nodes.
+// sumSeries sums a series across nodes, and fails the test if any node doesn't export it.
 func sumSeries(t *testing.T, all []*meteredNode, series string) (total float64) {
 	t.Helper()
 	for _, n := range all {

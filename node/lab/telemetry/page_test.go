@@ -20,10 +20,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A row of docs/service.md describes a metric: its labels, and how to aggregate it over several nodes.
+// A metricRow is a metric's row in docs/service.md: its labels, and how to aggregate it across nodes.
 type metricRow struct{ labels, nodes string }
 
-// readRows returns the rows of docs/service.md by name of the metric.
+// readRows parses the metrics table in docs/service.md, keyed by metric name.
 func readRows(t *testing.T) map[string]metricRow {
 	t.Helper()
 	b, err := os.ReadFile("../../../docs/service.md")
@@ -47,8 +47,8 @@ func readRows(t *testing.T) map[string]metricRow {
 	return rows
 }
 
-// libraryMetrics maps the metrics of Serf and memberlist to their labels. Dashboards rely on them, but docs/service.md
-// only says to look at each node separately.
+// libraryMetrics maps Serf's and memberlist's metrics to their labels. docs/service.md doesn't list them individually,
+// but dashboards rely on them.
 var libraryMetrics = map[string]string{
 	"serf_events_total":                   "kind",
 	"serf_member_events_total":            "event",
@@ -68,7 +68,7 @@ var libraryMetrics = map[string]string{
 	"memberlist_queue_messages":           "",
 }
 
-// docs/service.md describes each of parking's own metrics, and how to aggregate it over several nodes.
+// docs/service.md must list exactly parking's own metrics, with the right labels and aggregation.
 func TestPageIsComplete(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {
@@ -127,7 +127,6 @@ func TestPageIsComplete(t *testing.T) {
 	})
 }
 
-// Names, units and help texts follow the conventions of Prometheus.
 func TestConventions(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {
@@ -142,7 +141,7 @@ func TestConventions(t *testing.T) {
 	})
 }
 
-// The number of series does not grow after the first scrape, whatever Serf and memberlist record.
+// Cardinality must stay constant, whatever keys and labels Serf and memberlist record.
 func TestNumberOfSeriesIsConstant(t *testing.T) {
 	inProcess(t, func(t *testing.T, n *meteredNode) {
 		before := len(n.scrape(t))
@@ -173,11 +172,11 @@ func TestNumberOfSeriesIsConstant(t *testing.T) {
 	})
 }
 
-// The metrics of Serf and memberlist count the events of all nodes in the process.
-func TestSerfMetrics(t *testing.T) { // not parallel, because it would count the nodes of other tests
+// Serf's and memberlist's metrics are global, so they cover every node in the process.
+func TestSerfMetrics(t *testing.T) { // not parallel: it would count other tests' nodes
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry", "gary"}}, func(t *testing.T, all []*meteredNode) {
-		last := all[1] // exports what Serf and memberlist record for both nodes
+		last := all[1] // exports the library metrics of both nodes
 		before := last.scrape(t)
 		for i := range 5 {
 			if _, err := last.TrackEntry(t.Context(), plate(i), 1); err != nil {
@@ -188,7 +187,7 @@ func TestSerfMetrics(t *testing.T) { // not parallel, because it would count the
 		testkit.Await(t, "equal", func() bool { return haveSameState(all) })
 		time.Sleep(time.Second)
 		s := last.scrape(t)
-		// Each of the two nodes receives each event once, including its own.
+		// Both nodes receive each event once, the sender included.
 		if got := s[`serf_events_total{kind="user"}`] - before[`serf_events_total{kind="user"}`]; got != 2*5 {
 			t.Errorf("%v events, want 10", got)
 		}
@@ -200,13 +199,13 @@ func TestSerfMetrics(t *testing.T) { // not parallel, because it would count the
 	})
 }
 
-// The sizes and durations from Serf and memberlist are plausible: nodes of a small cluster never send a
-// megabyte at once, and never need a minute for a message.
-func TestSerfMetricsArePlausible(t *testing.T) { // not parallel, because it would count the nodes of other tests
+// Serf's and memberlist's sizes and durations must be plausible. A small cluster doesn't send megabyte messages or take
+// a minute over one.
+func TestSerfMetricsArePlausible(t *testing.T) { // not parallel: it would count other tests' nodes
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry", "gary", "harry"}}, func(t *testing.T, all []*meteredNode) {
-		time.Sleep(5 * time.Minute) // long enough for exchanges of member lists
-		last := all[2]              // exports what Serf and memberlist record for all nodes
+		time.Sleep(5 * time.Minute) // long enough for memberlist's push-pull
+		last := all[2]              // exports the library metrics of all nodes
 		families, err := last.Gatherer().Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -217,7 +216,7 @@ func TestSerfMetricsArePlausible(t *testing.T) { // not parallel, because it wou
 			if !strings.HasPrefix(name, "serf_") && !strings.HasPrefix(name, "memberlist_") {
 				continue
 			}
-			limit := 1000.0 // the limit for numbers of messages and members, and for scores
+			limit := 1000.0 // for message counts, member counts and scores
 			switch {
 			case strings.HasSuffix(name, "_bytes"):
 				limit = 1 << 20
@@ -244,7 +243,7 @@ func TestSerfMetricsArePlausible(t *testing.T) { // not parallel, because it wou
 	})
 }
 
-// The handler answers concurrent scrapes, even before the node runs.
+// The handler must serve concurrent scrapes, even before the node has started.
 func TestScrapes(t *testing.T) {
 	inProcess(t, func(t *testing.T, n *meteredNode) {
 		srv := httptest.NewServer(n.Handler())
@@ -277,7 +276,7 @@ func TestScrapes(t *testing.T) {
 	})
 }
 
-// inProcess calls f with a node that does not run yet. Its metrics include those of the process.
+// inProcess runs f on a node that hasn't been started. Its metrics include the process-wide ones.
 func inProcess(t *testing.T, f func(*testing.T, *meteredNode)) {
 	t.Helper()
 	t.Cleanup(discardMetrics)
@@ -286,7 +285,7 @@ func inProcess(t *testing.T, f func(*testing.T, *meteredNode)) {
 	f(t, newMeteredNode(t, cfg))
 }
 
-// discardMetrics discards what Serf and memberlist record from now on.
+// discardMetrics replaces the global go-metrics sink with one that discards everything.
 func discardMetrics() {
 	_, _ = metrics.NewGlobal(&metrics.Config{FilterDefault: true}, &metrics.BlackholeSink{})
 }

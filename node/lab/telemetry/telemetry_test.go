@@ -15,7 +15,7 @@ var three = []string{"larry", "gary", "harry"}
 
 func plate(i int) lot.Plate { return lot.Plate(fmt.Sprintf("P %03d", i)) }
 
-// Counters have the right sum over all nodes, and replicated values are the same on each node.
+// Counters must add up correctly across the cluster, and replicated values must be the same on every node.
 func TestMetricsOfACluster(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {
@@ -25,7 +25,7 @@ func TestMetricsOfACluster(t *testing.T) {
 	}
 }
 
-// TestMetricsOfReplicatedLog checks that the nodes also count what a replicated log brings.
+// The metrics must work under Raft too, and parking_writable must be 0 without a quorum.
 func TestMetricsOfReplicatedLog(t *testing.T) {
 	inCluster(t, options{names: three, change: func(c *node.Config) { c.Ledger = node.RaftLedger }}, func(t *testing.T, all []*meteredNode) {
 		for i, n := range all {
@@ -78,7 +78,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 		_, err = harry.Track(ctx, node.Movement{Plate: plate(1), Out: true}, node.Movement{Plate: plate(2), Out: true}, node.Movement{Plate: plate(10), Gate: 2})
 		must(err)
 		settle()
-		must(harry.Enter(ctx, 1, plate(11))) // larry runs all gates, so harry sends the request to larry
+		must(harry.Enter(ctx, 1, plate(11))) // forwarded to larry, which runs all gates
 		must(larry.Enter(ctx, 2, plate(12)))
 		must(gary.Exit(ctx, 1, plate(11)))
 		_, err = gary.TrackEntry(ctx, plate(3), 1)
@@ -111,8 +111,8 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 			`parking_rejected_messages_total{reason="malformed"}`:         0,
 			`parking_rejected_messages_total{reason="forged"}`:            0,
 			`parking_rejected_messages_total{reason="stranger"}`:          0,
-			`parking_delta_changes_total{direction="sent",lane="answer"}`: 2*2 + 1, // two passages, which also change counters, and a claim
-			// Each of the 17 entries and exits arrived at the two other nodes.
+			`parking_delta_changes_total{direction="sent",lane="answer"}`: 2*2 + 1, // two passages with their counter updates, and a claim
+			// Each of the 17 entries and exits reached two other nodes.
 			"parking_convergence_seconds_count": 2 * (13 + 4),
 			"parking_gates_here":                4,
 		} {
@@ -121,7 +121,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 			}
 		}
 		for series, want := range map[string]map[string]float64{
-			"parking_entries_total": {"larry": 4 + 2, "gary": 3, "harry": 3 + 1}, // a gate's node counts the passages
+			"parking_entries_total": {"larry": 4 + 2, "gary": 3, "harry": 3 + 1}, // passages count on the gate's owner
 			"parking_exits_total":   {"larry": 1, "gary": 1, "harry": 2},
 		} {
 			for _, n := range all {
@@ -165,7 +165,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 	}
 }
 
-// A partition and its end appear in the metrics of members, faults and pulls.
+// A partition and its heal must show up in the member, fault and pull metrics.
 func TestMetricsOfAPartition(t *testing.T) {
 	t.Parallel()
 	inCluster(t, options{names: three}, func(t *testing.T, all []*meteredNode) {
@@ -176,7 +176,7 @@ func TestMetricsOfAPartition(t *testing.T) {
 			t.Fatal(err)
 		}
 		testkit.Await(t, "harry is alone", func() bool { return countAlive(harry.Node) == 1 && countAlive(larry.Node) == 2 })
-		const entries = 200 // too many for Serf to send again after the heal
+		const entries = 200 // too many for Serf to resend after the heal
 		for i := range entries {
 			if _, err := larry.TrackEntry(ctx, lot.Plate(fmt.Sprint(i)), 1); err != nil {
 				t.Fatal(err)
