@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// checkContains fails the test unless the named check contains the text.
+// checkContains fails the test unless the named check's result or findings mention text.
 func checkContains(t *testing.T, r Report, check, text string) {
 	t.Helper()
 	for _, c := range r.Checks {
@@ -29,13 +29,13 @@ func checkContains(t *testing.T, r Report, check, text string) {
 	}
 }
 
-// Each test case is a session of three nodes. The node larry has founded the lot and runs its only gate.
+// Each case starts with three nodes. The lot was founded by larry, which runs its only gate.
 func TestChanges(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		play  func(w *cluster, larry, gary, harry *node)
 		want  map[string]Level
-		check string // the name of the check whose result must contain the field text
+		check string // the check that must mention text
 		text  string
 	}{
 		{"every node has the entry", func(_ *cluster, l, g, h *node) {

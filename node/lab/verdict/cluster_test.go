@@ -15,8 +15,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// A cluster simulates a session. Its nodes are simple replicas, which keep histories as real nodes do. They
-// exchange changes only when a test calls receive or merge.
+// A cluster simulates a session with simple replicas that keep histories as real nodes do. Changes travel only when a
+// test calls receive or merge.
 type cluster struct {
 	t     testing.TB
 	nodes []*node
@@ -24,7 +24,7 @@ type cluster struct {
 	e     Evidence
 }
 
-// A bug selects the bugs that all replicas of a cluster have. A verdict must find each of them.
+// A bug selects defects to plant in every replica. The verdict must catch each one.
 type bug struct {
 	forgetEntry, forgetSeen, ignoreExit, removeUnseen, ignoreSetting, loseAcknowledged, restoreRemoved, overfillLot bool
 }
@@ -34,26 +34,25 @@ type dot struct {
 	seq  uint64
 }
 
-// A mutation is a change that travels between replicas.
+// A mutation is a change as sent between replicas.
 type mutation struct {
 	dot
 	history.Record
 	supersedes []dot
 }
 
-// A node is one node of a simulated cluster.
 type node struct {
 	cluster      *cluster
 	host         lot.Host
 	log          *history.Log
-	missing      int // the number of records that are missing at the beginning of the history
+	missing      int // records dropped from the start of the history
 	damaged      bool
-	finalHistory *history.History // the history of this node if it has crashed, else nil
-	unreached    bool             // the verdict cannot reach this node
-	hidden       bool             // the verdict does not get the history of this node
-	remote       bool             // the node runs on another computer
-	skew         time.Duration    // how far the clock of that computer is ahead when the verdict gets the history
-	loadedBy     *node            // set if this is no node, but the author of loaded entries
+	finalHistory *history.History // nil until the node crashes
+	unreached    bool             // the verdict can't reach this node
+	hidden       bool             // its history is withheld from the verdict
+	remote       bool             // runs on another machine
+	skew         time.Duration    // how far its clock is ahead at collection time
+	loadedBy     *node            // set for a synthetic author of loaded entries
 
 	seq     uint64
 	stamp   uint64
@@ -69,10 +68,9 @@ func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 	synctest.Test(t, func(t *testing.T) { f(t, &cluster{t: t, e: Evidence{Ledger: "crdt"}}) })
 }
 
-// start starts a node.
 func (w *cluster) start(name string) *node { return w.startAs(name, history.Unhindered) }
 
-// startAs starts a node that, under Raft, is hindered or unhindered from the beginning.
+// startAs is like start, but under Raft it also records whether the node starts out hindered.
 func (w *cluster) startAs(name, state string) *node {
 	n := &node{
 		cluster: w, host: lot.Host{Node: name, Incarnation: uint64(len(w.nodes) + 1)},
@@ -89,8 +87,7 @@ func (w *cluster) startAs(name, state string) *node {
 	return n
 }
 
-// startThree starts three nodes. The node larry founds a lot with one gate and runs the gate. All nodes know
-// the settings.
+// startThree starts three nodes that all know the lot's settings. The lot has one gate, which runs on larry.
 func (w *cluster) startThree(spaces int) (larry, gary, harry *node) {
 	larry, gary, harry = w.start("larry"), w.start("gary"), w.start("harry")
 	a := larry.set("spaces", spaces, true)
@@ -101,7 +98,7 @@ func (w *cluster) startThree(spaces int) (larry, gary, harry *node) {
 	return larry, gary, harry
 }
 
-// entries returns the entries of a plate that are in the lot.
+// entries returns p's live entries.
 func (n *node) entries(p lot.Plate) (out []*mutation) {
 	for d, c := range n.all {
 		if c.Kind == history.Entered && c.Plate == p && !n.removed[d] {
@@ -121,7 +118,7 @@ func (n *node) countVehicles() int {
 	return len(plates)
 }
 
-// setting returns the value of a setting on this node, by the rules of the ledger.
+// setting resolves a setting's value by the ledger's rules.
 func (n *node) setting(name string) int {
 	var best *mutation
 	for d, c := range n.all {
@@ -145,7 +142,7 @@ func (c *mutation) compareRank(o *mutation) int {
 	return cmp.Or(cmp.Compare(c.Stamp, o.Stamp), cmp.Compare(c.host.Node, o.host.Node), cmp.Compare(c.host.Incarnation, o.host.Incarnation), cmp.Compare(c.seq, o.seq))
 }
 
-// makeChange makes a change, which replaces the node's earlier changes of the same plate or setting.
+// makeChange makes a local change, superseding the entries of that plate, or values of that setting, that n has seen.
 func (n *node) makeChange(r history.Record) *mutation {
 	n.seq++
 	n.stamp = max(n.stamp+1, uint64(time.Now().UnixMilli())<<16)
@@ -174,7 +171,7 @@ func (n *node) set(name string, v int, isInitial bool) *mutation {
 	return n.makeChange(history.Record{Kind: history.Set, Setting: lot.Setting{Name: name, Value: v, Initial: isInitial}})
 }
 
-// apply merges a change into the replica.
+// apply merges c into the replica, subject to the planted bugs.
 func (n *node) apply(c *mutation) {
 	bug := n.cluster.bug
 	mine := c.host == n.host
@@ -193,7 +190,7 @@ func (n *node) apply(c *mutation) {
 	for _, d := range c.supersedes {
 		n.removed[d] = true
 	}
-	if bug.restoreRemoved { // a late copy restores a removed entry
+	if bug.restoreRemoved { // a late duplicate resurrects an entry
 		for d, o := range n.all {
 			if n.removed[d] && o.host != n.host && o.Kind == history.Entered && (d.seq+c.seq)%11 == 1 {
 				delete(n.removed, d)
@@ -207,7 +204,7 @@ func (n *node) apply(c *mutation) {
 	}
 }
 
-// receive merges changes from other nodes one by one.
+// receive logs and applies each change that n hasn't seen yet.
 func (n *node) receive(all ...*mutation) {
 	for _, c := range all {
 		if n.all[c.dot] == nil {
@@ -217,7 +214,7 @@ func (n *node) receive(all ...*mutation) {
 	}
 }
 
-// merge merges the state of another node.
+// merge receives all of o's changes.
 func (n *node) merge(o *node) {
 	for _, c := range o.sorted() {
 		if n.all[c.dot] == nil {
@@ -231,8 +228,7 @@ func (n *node) sorted() []*mutation {
 	return slices.SortedFunc(maps.Values(n.all), func(a, b *mutation) int { return a.compareRank(b) })
 }
 
-// acknowledge records that the command for c succeeded. need is the number of other nodes that had to confirm the
-// change.
+// acknowledge records a successful reply for c, which promised confirmation by need other nodes.
 func (n *node) acknowledge(c *mutation, need int) *mutation {
 	what := "track_entry"
 	if c.Kind == history.Exited {
@@ -264,7 +260,7 @@ func (n *node) stopGates(gates ...lot.GateID) {
 	}
 }
 
-// note records the status of a member.
+// note records a member's status as seen by n.
 func (n *node) note(about *node, status string) {
 	n.log.Add(history.Record{Kind: history.Member, Host: about.host, Text: status})
 }
@@ -279,7 +275,7 @@ func (n *node) heal(id uint64) {
 	delete(n.faults, id)
 }
 
-// crash kills a node. Its history remains.
+// crash kills the node but keeps its history.
 func (n *node) crash() *node {
 	h := n.history()
 	n.finalHistory = &h
@@ -297,7 +293,6 @@ func (n *node) history() history.History {
 	return h
 }
 
-// historyOf returns the history of a host with the given records.
 func historyOf(t testing.TB, l lot.Host, all ...history.Record) history.History {
 	t.Helper()
 	log, err := history.NewLog(new(history.Memory), l, "crdt")
@@ -314,7 +309,7 @@ func historyOf(t testing.TB, l lot.Host, all ...history.Record) history.History 
 	return h
 }
 
-// withoutFirst returns a history without its first n records.
+// withoutFirst returns h with its first n records marked as missing.
 func withoutFirst(t testing.TB, h history.History, n int) history.History {
 	t.Helper()
 	var rest []history.Record
@@ -346,7 +341,7 @@ func (n *node) state() NodeState {
 	return s
 }
 
-// entry returns an entry in the state of a node.
+// entry builds an entry for a NodeState.
 func entry(by lot.Host, seq uint64, p lot.Plate) history.Record {
 	return history.Record{Kind: history.Present, Host: by, First: seq, Plate: p}
 }
@@ -361,7 +356,6 @@ func worstLevel(c Check) (out Level) {
 	return out
 }
 
-// evidence collects the evidence of the session.
 func (w *cluster) evidence() Evidence {
 	w.t.Helper()
 	e := w.e
@@ -391,8 +385,8 @@ func (w *cluster) evidence() Evidence {
 	return e
 }
 
-// check fails the test unless the named checks have these levels. The level "" stands for a check without
-// findings. The checks that are not named may only have findings with the level Allowed.
+// check fails the test unless each named check has the given worst level, where "" means no findings. Other checks may
+// have only Allowed findings.
 func (w *cluster) check(levels map[string]Level) Report {
 	w.t.Helper()
 	r := Judge(w.evidence())

@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// largeSession returns the evidence of a session in which one of two nodes made n changes.
+// largeSession returns evidence for two nodes, one of which made n changes.
 func largeSession(t testing.TB, n int, plate func(i int) lot.Plate) Evidence {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 2}
 	at := time.UnixMilli(1700000000000)
@@ -66,8 +66,7 @@ var sessions = []struct {
 	{"one plate", func(int) lot.Plate { return "P" }},
 }
 
-// The time for a verdict grows in proportion to the number of changes in the session. If it grew
-// with the square of that number, this test would take hours.
+// Judge must run in time linear in the number of changes. If it were quadratic, this test would take hours.
 func TestTimeIsLinear(t *testing.T) {
 	testkit.NeedsLong(t, "measures a large session")
 	for _, c := range sessions {
@@ -132,8 +131,8 @@ func TestTimeForManyGateAndFaultRecords(t *testing.T) {
 	}
 }
 
-// The memory for a verdict is bounded, so that a verdict does not kill the node. Other tests must not run at the
-// same time, because they share the heap.
+// Judge's memory per vehicle must stay small, or a verdict could kill the node. This test measures the heap, so it
+// can't run in parallel.
 func TestMemoryForEachVehicle(t *testing.T) {
 	testkit.NeedsLong(t, "measures a large session")
 	const vehicles = 100_000

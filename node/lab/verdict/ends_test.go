@@ -9,8 +9,11 @@ import (
 	"parking/node/lab/history"
 )
 
-// harry has made no change, and has ended on another computer. Each case lists what larry and gary have recorded: a status
-// of harry, a fault that begins (+) or ends (-), or seconds that pass. Versions up to 0.4.0 never record "sync".
+// If harry exits on another machine, its history is gone. Even though it made no change, the verdict may be Kept only
+// if a witness saw it leave gracefully, with no fault in the way.
+//
+// The steps are what larry (or "gary:") recorded: a status for harry, a fault starting (+) or ending (-), or a wait in
+// seconds. Versions up to 0.4.0 never record "sync".
 func TestEndWithoutHistory(t *testing.T) {
 	const cut = "+partition larry gary | harry"
 	for name, c := range map[string]struct {

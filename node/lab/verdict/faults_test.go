@@ -11,18 +11,17 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Faults explain a part of a period: the time in which any fault was in force on any node, and the grace period after
-// it. The test compares the result with a simple model that looks at each second. The faults are random. If the test
-// fails, it prints the seed: -verdict.seed repeats the run.
+// For random faults, unexplainedTime must agree with a naive second-by-second model. Time is explained while a fault is
+// active on any node, and for a grace period afterwards. To replay a failure, pass its seed to -verdict.seed.
 func TestExplainedTimeEqualsModel(t *testing.T) {
 	seed := testkit.SeedFrom(t, *seedFlag)
 	random := rand.New(rand.NewPCG(seed, 0))
-	const length = 60 // of the session, in seconds
+	const length = 60 // session length in seconds
 	at := func(second int) time.Time { return time.Unix(int64(1_800_000_000+second), 0) }
 	for range 100 {
 		var histories []history.History
 		type span struct{ from, to int }
-		faults := make(map[uint64]span) // as all nodes together have recorded them
+		faults := make(map[uint64]span) // merged across all nodes
 		for node := range 3 {
 			var events [length + 1][]history.Record
 			for id := range uint64(1 + random.IntN(4)) {
@@ -33,7 +32,7 @@ func TestExplainedTimeEqualsModel(t *testing.T) {
 				if isOver {
 					events[to] = append(events[to], history.Record{Kind: history.FaultEnded, First: id})
 				} else {
-					to = length // in force until now
+					to = length // still active
 				}
 				f, known := faults[id]
 				if !known {
@@ -77,7 +76,7 @@ func TestExplainedTimeEqualsModel(t *testing.T) {
 	}
 }
 
-// A verdict names the fault that explains a period best.
+// A period must be attributed to the fault that explains it best.
 func TestCauseOfPeriod(t *testing.T) {
 	at := func(second int) time.Time { return time.Unix(int64(1_800_000_000+second), 0) }
 	s := &session{Evidence: Evidence{Now: at(100)}, faults: []period{

@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// Judge returns quickly for every history that history.Read accepts.
+// Judge must return promptly for any history that history.Read accepts.
 func FuzzJudge(f *testing.F) {
 	for _, seed := range []uint64{1, 2, 3} {
 		segments := make([]string, 2)

@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// A scenario is a session of three nodes, with the expected verdict.
+// A scenario is a three-node session and its expected verdict.
 type scenario struct {
 	name     string
 	play     func(w *cluster, larry, gary, harry *node)
@@ -123,7 +123,7 @@ func TestGates(t *testing.T) {
 			l.stopGates(1)
 			n := h.cluster.start("curly")
 			n.hidden = true
-			g.receive(n.makeChange(history.Record{Kind: history.Other})) // the node's claim to the gate
+			g.receive(n.makeChange(history.Record{Kind: history.Other})) // stands for its claim to the gate
 			n.crash()
 			time.Sleep(30 * time.Second)
 			l.merge(g)
@@ -181,7 +181,7 @@ func TestGates(t *testing.T) {
 }
 
 func TestCapacity(t *testing.T) {
-	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // of virtual time
+	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // when virtual time starts
 	enter := func(n *node, all ...lot.Plate) (out []*mutation) {
 		for _, p := range all {
 			out = append(out, n.enter(p))

@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// A lineCase is a session of three nodes, with the outcome of its verdict and the whole lines of some checks.
+// A lineCase is a three-node session, its expected outcome, and the exact summary lines of some checks.
 type lineCase struct {
 	name, ledger string
 	play         func(w *cluster, larry, gary, harry *node)
@@ -39,7 +39,7 @@ func checkLines(t *testing.T, all []lineCase) {
 	}
 }
 
-// share brings changes to all live nodes.
+// share delivers changes to every live node.
 func (w *cluster) share(all ...*mutation) {
 	for _, n := range w.nodes {
 		if n.finalHistory == nil {
@@ -48,7 +48,7 @@ func (w *cluster) share(all ...*mutation) {
 	}
 }
 
-// Each of these clusters is correct, although the evidence may suggest otherwise.
+// These clusters all behave correctly, so gaps in the evidence must not make the verdict Broken.
 func TestMissingEvidence(t *testing.T) {
 	const noHistories, noGary = "the history of gary harry larry is incomplete", "the history of gary is incomplete"
 	checkLines(t, []lineCase{
@@ -147,7 +147,8 @@ func TestMissingEvidence(t *testing.T) {
 	})
 }
 
-// Users go on while the verdict fetches the histories. The history of larry arrives before his exit, the others after it.
+// Users keep writing while the histories are collected, which must not cause false findings. Here larry's history is
+// fetched before it records an exit, and the others afterwards.
 func TestChangesAfterTheStates(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		simulate(t, func(t *testing.T, w *cluster) {
@@ -169,7 +170,7 @@ func TestChangesAfterTheStates(t *testing.T) {
 	}
 }
 
-// The verdict counts an answer that came just before it, however long the histories take to arrive.
+// A write acknowledged just before the verdict must be counted, even if collection is slow.
 func TestAnswerBeforeSlowVerdict(t *testing.T) {
 	simulate(t, func(t *testing.T, w *cluster) {
 		l, _, _ := w.startThree(1)
@@ -181,10 +182,10 @@ func TestAnswerBeforeSlowVerdict(t *testing.T) {
 	})
 }
 
-// A late recovery breaks a promise only if the network and the disks seem to have worked.
+// A late recovery must be Inconclusive, not Broken, if there are signs of network, disk or clock trouble.
 func TestDoubts(t *testing.T) {
 	const cannot, slowGary = "; the verdict cannot judge this, because ", "gary may have lacked a majority with fast links and disks"
-	// around calls f for half a minute between two records of n about a member.
+	// around passes f a wait function, in which n records two statuses for a member, 30 seconds apart.
 	around := func(n, about *node, first, second string, f func(wait func())) {
 		f(func() {
 			n.note(about, first)
@@ -229,9 +230,9 @@ func TestDoubts(t *testing.T) {
 	})
 }
 
-// A newcomer doesn't restore a lost majority, but it excuses no gap once there is a majority again.
+// A newcomer doesn't restore a lost quorum, so an ownerless gate stays excused. The excuse must end once the quorum is back.
 func TestNewcomerWithoutMajority(t *testing.T) {
-	// gapAfter loses two of three voters, starts a newcomer and calls next. The gate stays down for another 30 seconds.
+	// gapAfter kills two of three voters, starts a newcomer and calls next. The gate stays down for another 30 seconds.
 	gapAfter := func(next func(w *cluster, moe *node)) func(w *cluster, l, g, h *node) {
 		return func(w *cluster, l, g, h *node) {
 			g.crash()
@@ -256,9 +257,9 @@ func TestNewcomerWithoutMajority(t *testing.T) {
 	})
 }
 
-// A line covers the whole session, and not only its worst episode.
+// A check's summary line must cover the whole session, not just its worst episode.
 func TestLinesSumUp(t *testing.T) {
-	// splitDuring lets n run gates for some seconds during a fault, although larry runs them.
+	// splitDuring makes n a second owner of larry's gates for the duration of a fault.
 	splitDuring := func(n *node, id uint64, fault string, seconds time.Duration, gates ...lot.GateID) {
 		n.injectFault(id, fault)
 		n.startGates(gates...)
@@ -329,7 +330,7 @@ func TestLinesSumUp(t *testing.T) {
 	})
 }
 
-// A gate isn't ownerless just because its owner's history is missing.
+// A gate must not count as ownerless just because its owner's history is missing.
 func TestGateOwnerWithoutHistory(t *testing.T) {
 	const noGary = ", as far as the histories show; the history of gary is incomplete"
 	noGap := map[string]string{"gates": "open: a gate had no known owner for a while; the history of gary is incomplete"}

@@ -8,14 +8,14 @@ import (
 	"parking/node/lab/history"
 )
 
-// A ledger with a replicated log promises more than a CRDT: one order fits all answers, and each change that was
-// acknowledged exists as long as a majority lives.
+// Under Raft, the verdict must enforce stronger promises: operations are linearizable, and acknowledged changes survive
+// as long as a quorum does.
 func TestPromiseOfConsensus(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		play  func(w *cluster, larry, gary, harry *node)
 		want  map[string]Level
-		check string // the name of the check whose result must contain the field text
+		check string // the check that must mention text
 		text  string
 	}{
 		{"an entry and a later refusal fit", func(_ *cluster, l, g, h *node) {
@@ -55,7 +55,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 			g.receive(one)
 			h.receive(one)
 			l.spread("A", g, h)
-			h.stamp = uint64(time.Now().Add(time.Minute).UnixMilli()) << 16 // the entry of B follows the exit of A in the log
+			h.stamp = uint64(time.Now().Add(time.Minute).UnixMilli()) << 16 // B's entry follows A's exit in the log
 			entry := h.enter("B")
 			time.Sleep(time.Second)
 			exit := g.exit("A")
@@ -85,7 +85,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 			h.receive(one)
 			entry := g.enter("A")
 			l.receive(entry)
-			h.apply(entry) // not receive: harry dies before it records that it has seen the entry
+			h.apply(entry) // unlike receive, leaves no record, as if harry died first
 			time.Sleep(time.Second)
 			exit := h.exit("A")
 			h.crash()
@@ -129,7 +129,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 	}
 }
 
-// spread lets a vehicle in, and all other nodes receive the change.
+// spread enters p on n and delivers the change to others.
 func (n *node) spread(p lot.Plate, others ...*node) *mutation {
 	c := n.enter(p)
 	for _, o := range others {
@@ -138,8 +138,8 @@ func (n *node) spread(p lot.Plate, others ...*node) *mutation {
 	return c
 }
 
-// answerSince records the answer to a request about the plate A. The request arrived at the time begin. c is nil if the
-// answer is a refusal with the given code.
+// answerSince records the reply to a request for plate A that was received at begin. For a failed request, c is nil and
+// code says why.
 func (n *node) answerSince(begin time.Time, c *mutation, code lot.Code) {
 	r := history.Record{Kind: history.Answered, Text: "track_entry", Plate: "A", Gate: 1, Code: code, Received: begin, Stamp: n.stamp}
 	if c != nil {

@@ -15,7 +15,7 @@ import (
 
 var seedFlag = flag.Uint64("verdict.seed", 0, "replay the random session of that seed")
 
-// enterByGate lets a vehicle in through a gate of this node, or refuses it.
+// enterByGate admits p as a gate would. It returns nil if p is refused.
 func (n *node) enterByGate(p lot.Plate) *mutation {
 	switch {
 	case len(n.entries(p)) > 0:
@@ -56,8 +56,8 @@ func (n *node) runCommand(r *rand.Rand, plates int) {
 	}
 }
 
-// runRandomSession simulates a random session. Changes reach other nodes in any order, late or never, and
-// nodes crash and restart. At the end the live nodes exchange their states.
+// runRandomSession simulates crashes, restarts, and changes that arrive late, out of order or never. At the end, the
+// survivors merge their states.
 func (w *cluster) runRandomSession(r *rand.Rand) {
 	nodes, plates := 2+r.IntN(4), 2+r.IntN(8)
 	founders := 1 + r.IntN(2)
@@ -83,7 +83,7 @@ func (w *cluster) runRandomSession(r *rand.Rand) {
 		switch k := r.IntN(100); {
 		case k < 50:
 			n.runCommand(r, plates)
-		case k < 85: // some changes by the other node, in any order
+		case k < 85: // a random subset of o's changes, shuffled
 			cs := o.sorted()
 			r.Shuffle(len(cs), func(i, j int) { cs[i], cs[j] = cs[j], cs[i] })
 			n.receive(cs[:r.IntN(len(cs)+1)]...)
@@ -132,7 +132,7 @@ func repeatSessions(t *testing.T, n int, planted bug, judge func(w *cluster, see
 	}
 }
 
-// Judge never reports a broken promise if the replicas are correct.
+// Judge must never report a broken promise for correct replicas.
 func TestCorrectReplicasBreakNoPromise(t *testing.T) {
 	n := 600
 	if !testkit.Long {
@@ -153,7 +153,7 @@ func TestCorrectReplicasBreakNoPromise(t *testing.T) {
 	t.Logf("%d kept", kept)
 }
 
-// Judge finds each planted bug in at least one of many random sessions.
+// Judge must catch each planted bug in at least one of many random sessions.
 func TestBugsAreFound(t *testing.T) {
 	for _, c := range []struct {
 		name string

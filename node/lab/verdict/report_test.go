@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// A check keeps the first findings of each level. So breaches are never lost in a crowd of harmless findings.
+// Findings must be capped per level, so that a flood of harmless ones can't crowd out a violation.
 func TestFindingsOfEachLevelAreLimited(t *testing.T) {
 	var c Check
 	add := func(l Level, count int) {
@@ -60,7 +60,7 @@ func TestFindingsOfEachLevelAreLimited(t *testing.T) {
 	}
 }
 
-// The outcome follows from the most severe finding of all checks, wherever it stands.
+// The outcome must reflect the most severe finding, whichever check it is in.
 func TestOutcomes(t *testing.T) {
 	for want, levels := range map[Level][]Level{Kept: {Allowed}, Inconclusive: {Inconclusive, Allowed}, Broken: {Broken, Inconclusive, Allowed}} {
 		for place := range 7 {
@@ -79,7 +79,6 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// Users read numbers, times and lists in these forms.
 func TestTextsForUsers(t *testing.T) {
 	names := strings.Fields("a b c d e f g h")
 	gates := func(all ...lot.GateID) string { return gateNames(all) }
@@ -98,7 +97,7 @@ func TestTextsForUsers(t *testing.T) {
 	}
 }
 
-// The entries of a state keep each field, and two states are equal only if all fields are.
+// Two states must be equal exactly when their replicated data is, regardless of entry order.
 func TestStatesAreCompared(t *testing.T) {
 	state := func(change func(*NodeState)) *NodeState {
 		s := &NodeState{Seen: map[lot.Host]spans.Set{{Node: "a", Incarnation: 1}: {{First: 1, Last: 9}}}, Spaces: 5, Gates: 12}
