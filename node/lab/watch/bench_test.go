@@ -13,9 +13,9 @@ import (
 	"parking/node/event"
 )
 
-// Each iteration records a change at one node and merges a change of another node. The metric cpu-ns/op is the
-// processor time of the whole process, including the garbage collector and the tracer's own goroutine. Unlike ns/op, it
-// hardly depends on other load of the machine.
+// Each iteration records one local change and merges one remote change. cpu-ns/op is the CPU time of the whole process,
+// including the garbage collector and the tracer's goroutine. Unlike ns/op, it is barely affected by other load on the
+// machine.
 func BenchmarkChanges(b *testing.B) {
 	for _, isWatched := range []bool{false, true} {
 		b.Run(fmt.Sprintf("watched=%v", isWatched), func(b *testing.B) {
@@ -54,7 +54,7 @@ func BenchmarkChanges(b *testing.B) {
 	}
 }
 
-// processorTime returns the processor time that this process has used.
+// processorTime returns the process's user and system CPU time.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -8,7 +8,7 @@ import (
 	"parking/lot"
 )
 
-// A hub accepts one event of each kind. It refuses the event if a field that the page needs is missing or wrong.
+// The hub must reject an event if a field that the page needs is missing or invalid.
 func TestEachNeededFieldIsChecked(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	snapshot := func(change func(*Event)) *Event {
@@ -19,7 +19,7 @@ func TestEachNeededFieldIsChecked(t *testing.T) {
 	}
 	for _, c := range []struct {
 		valid  *Event
-		needed []string // the event is invalid without any of these fields
+		needed []string // required fields
 	}{
 		{&Event{Kind: KindLife, Turn: TurnLeaving}, []string{"Turn"}},
 		{&Event{Kind: KindChange, Digest: "d", Taken: new(0)}, []string{"Digest", "Taken"}},
@@ -50,12 +50,12 @@ func TestEachNeededFieldIsChecked(t *testing.T) {
 			t.Errorf("gary sent %s about moe: %v", e.Kind, e.check(gary))
 		}
 	}
-	for _, turn := range []string{TurnPaused, TurnResumed} { // only these events may be about another node
+	for _, turn := range []string{TurnPaused, TurnResumed} { // only these may be about another node
 		if err := (&Event{Kind: KindLife, Node: "moe", Turn: turn}).check(gary); err != nil {
 			t.Errorf("moe %s: %v", turn, err)
 		}
 	}
-	for _, turn := range []string{TurnStarted, TurnLeft, TurnDied, TurnSilent, TurnHeard} { // only the hub finds these out
+	for _, turn := range []string{TurnStarted, TurnLeft, TurnDied, TurnSilent, TurnHeard} { // only the hub generates these
 		if err := (&Event{Kind: KindLife, Node: "gary", Turn: turn}).check(gary); !errors.Is(err, errMalformed) {
 			t.Errorf("gary %s: %v", turn, err)
 		}

@@ -18,7 +18,7 @@ func TestCommitsPrecedeTheirEffects(t *testing.T) {
 		"snapshot": {Kind: KindSnapshot},
 		"gate":     {Kind: KindGate},
 	}
-	// Events are reported a millisecond apart, and a bar ends a batch.
+	// Events are reported a millisecond apart, and "|" ends a batch.
 	for reported, want := range map[string]string{
 		"log change gate merge log log": "log@1 log@2 change@2 gate@3 merge@4 log@6",
 		"change log merge log":          "log@1 change@1 log@3 merge@3",

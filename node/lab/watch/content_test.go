@@ -10,8 +10,8 @@ import (
 	"parking/lot"
 )
 
-// The content of a lot depends on its vehicles and on the number of spaces, but not on the gates. Snapshots and changes
-// describe it in the same way.
+// Content must depend on the vehicles and the number of spaces, but not on gates. Snapshots and change events must
+// agree on it.
 func TestContentIgnoresGates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")

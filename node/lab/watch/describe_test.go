@@ -16,7 +16,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// Each event of the node becomes one for the page, with all that the page shows of it.
+// Each bus event that the page shows must be converted with all the fields that the page needs.
 func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	n := newTestNode("larry")
 	for _, epoch := range []uint64{1, 3, 2} {
@@ -28,7 +28,7 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	defer stop()
 	for _, c := range []struct {
 		what any
-		want *Event // without the time; nil if the page does not show the event
+		want *Event // ignoring At and Node; nil if not shown
 	}{
 		{event.Gate{Gate: 3, Transition: event.Started}, &Event{Kind: KindGate, Gates: []lot.GateID{3}, On: new(true), Why: "reason 3"}},
 		{event.Gate{Gate: 12, Transition: event.Stopped}, &Event{Kind: KindGate, Gates: []lot.GateID{12}, On: new(false)}},
@@ -66,7 +66,7 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	}
 }
 
-// emit makes the node announce an event.
+// emit publishes an event on the matching bus topic.
 func (n *testNode) emit(what any) {
 	switch e := what.(type) {
 	case event.Gate:
@@ -86,7 +86,7 @@ func (n *testNode) emit(what any) {
 	}
 }
 
-// A step becomes an event that has each field of its changes.
+// Converting an Applied event must preserve every field of its changes.
 func TestStepsBecomeEvents(t *testing.T) {
 	n := newTestNode("larry")
 	gary := lot.Host{Node: "gary", Incarnation: 0xabcd1234 << 32}
@@ -121,7 +121,7 @@ func TestStepsBecomeEvents(t *testing.T) {
 	check(want)
 }
 
-// A log can have many entries with many requests of each kind. The page gets the first of them, and the number of all.
+// The page must get a limited number of Raft log entries, and of changes per entry, but each entry's full count.
 func TestLogEntriesAreLimited(t *testing.T) {
 	request := lot.Request{
 		Movements: []lot.Movement{{Plate: "A", Gate: 1}, {Plate: "B", Gate: 2, Out: true}},
@@ -168,7 +168,7 @@ func TestLogEntriesAreLimited(t *testing.T) {
 	}
 }
 
-// A snapshot lists each fault, and says which process a fault has stopped.
+// A snapshot must list every fault with its effects, including which node a pause has stopped.
 func TestSnapshotHasEachFault(t *testing.T) {
 	n := newTestNode("larry")
 	n.Faults = func() []fault.Fault {

@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// emitDetails makes a node report a copy, and a new state of its group.
+// emitDetails emits both kinds of detail: a Raft state with a log tail, and the receipt of a pushed copy of a change.
 func emitDetails(n *testNode, term uint64) {
 	event.On[news.GroupChanged](n.Bus).Emit(groupIn(term))
 	dot := crdt.Dot{Replica: crdt.NewReplica("gary", 1<<32), Seq: 5}
@@ -33,7 +33,8 @@ func wantDetails(t *testing.T, when string, events []*Event, want bool) {
 	}
 }
 
-// A node collects details only while a reader wants them, or a slide has a subject. The hub drops those of an older node.
+// A node must collect details only while a reader wants them or the slide has a subject. An older node always sends
+// them, so the hub must filter them out.
 func TestDetailsOnlyOnDemand(t *testing.T) {
 	for _, isOld := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

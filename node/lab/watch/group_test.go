@@ -14,14 +14,14 @@ import (
 	"parking/node/lab/fault"
 )
 
-// newGroupNode returns a node that has the given state in its group.
+// newGroupNode returns a node with the given Raft state.
 func newGroupNode(state news.GroupChanged) *testNode {
 	n := newTestNode("larry")
 	n.Group = func() news.GroupChanged { return state }
 	return n
 }
 
-// groupIn returns a state in which one vehicle waits for a majority.
+// groupIn returns a Raft state in the given term, with one uncommitted exit.
 func groupIn(term uint64) news.GroupChanged {
 	none := func() []news.LogEntry { return nil }
 	group := news.Group{Term: term, Leader: "gary", Votes: []string{}, Voters: []string{"gary", "larry"}, Learners: []string{}}
@@ -33,7 +33,7 @@ func groupIn(term uint64) news.GroupChanged {
 	}}
 }
 
-// The snapshot of a node has the state of the node in its group, and an event follows each change of this state.
+// A snapshot must include the node's Raft state, and a change of that state must produce an event.
 func TestGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newGroupNode(groupIn(1))
@@ -58,7 +58,7 @@ func TestGroup(t *testing.T) {
 	})
 }
 
-// If the state changes too often, the tracer sends the first states and the latest one.
+// A burst of Raft state changes must be thinned out, without losing the latest.
 func TestBusyGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newGroupNode(groupIn(1))
@@ -74,8 +74,8 @@ func TestBusyGroup(t *testing.T) {
 	})
 }
 
-// If a command for a vehicle fails as unreachable or unknown, the page gets a refusal. For all other errors, the ledger
-// emits a Refusal itself.
+// A command that fails as unreachable or unknown must be shown as a refusal. Other failures must not, because the
+// ledger emits its own Refusal for them.
 func TestCommandsWithoutAnswer(t *testing.T) {
 	for _, test := range []struct {
 		code    lot.Code
@@ -96,7 +96,7 @@ func TestCommandsWithoutAnswer(t *testing.T) {
 	}
 }
 
-// In a group, the leader sends all changes, and repeats them until they arrive. So a cut link loses none.
+// Under Raft the leader retransmits changes until they arrive, so a cut link must not report any as lost.
 func TestLostInGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newGroupNode(groupIn(1))

@@ -24,12 +24,12 @@ import (
 	"parking/node/lab/fault"
 )
 
-// A testHub is a running hub with a reader.
+// A testHub is a running hub with one reader.
 type testHub struct {
 	*Hub
 	t     *testing.T
-	leave func() // ends the reader
-	last  uint64 // the number of the latest event that the method next has returned
+	leave func() // disconnects the reader
+	last  uint64 // ID of the last event that next returned
 
 	mu      sync.Mutex
 	sources []Source
@@ -55,7 +55,7 @@ func (h *testHub) add(s Source) {
 	h.sources = append(slices.Clone(h.sources), s)
 }
 
-// next collects new events, until none has come for two seconds.
+// next reads events until the stream has been quiet for two seconds.
 func (h *testHub) next() (events []*Event) {
 	h.t.Helper()
 	for {
@@ -75,7 +75,7 @@ func (h *testHub) next() (events []*Event) {
 	}
 }
 
-// lives describes the events of the kind life.
+// lives formats the KindLife events as "NODE TURN WHY".
 func lives(events []*Event) (all []string) {
 	for _, e := range events {
 		if e.Kind == KindLife {
@@ -92,7 +92,7 @@ func states(snapshot *Event) (all []string) {
 	return all
 }
 
-// source returns the node as a source for a hub. The function stop ends the process of the node, as the hub sees it.
+// source adapts n to a Source. After stop, the hub sees the process as dead.
 func (n *testNode) source() (s Source, stop func()) {
 	ended := make(chan struct{})
 	return Source{
@@ -120,7 +120,7 @@ func (n *testNode) source() (s Source, stop func()) {
 	}, func() { close(ended) }
 }
 
-// silentSource returns a node that does not answer.
+// silentSource returns a Source that never responds.
 func silentSource(name string) Source {
 	return Source{
 		Host: lot.Host{Node: name, Incarnation: 1 << 32},
@@ -132,7 +132,7 @@ func silentSource(name string) Source {
 	}
 }
 
-// If the hub had no reader for a while, the next reader gets one snapshot of the present, and no older events.
+// After the hub has been idle, the next reader must get a fresh snapshot and no stale events.
 func TestHubBeginsAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		larry, _ := newTestNode("larry").source()
@@ -148,8 +148,8 @@ func TestHubBeginsAnew(t *testing.T) {
 	})
 }
 
-// The first event describes all nodes, including those that are dead or do not answer. The hub does not report
-// that a node has started if the node ran before the hub.
+// The first snapshot must cover every node, even dead or unresponsive ones. Nodes that predate the hub must not be
+// reported as started.
 func TestHubBegins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -170,7 +170,7 @@ func TestHubBegins(t *testing.T) {
 	})
 }
 
-// The hub follows nodes that join, die and start again.
+// The hub must track nodes as they join, die and restart.
 func TestHubFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		larry, _ := newTestNode("larry").source()
@@ -209,7 +209,7 @@ func TestHubFollows(t *testing.T) {
 	})
 }
 
-// With Changed, the hub follows a new node without waiting for its next tick.
+// A signal on Changed must make the hub pick up a new node before its next tick.
 func TestHubHearsOfNewSources(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var changed wait.Signal
@@ -229,14 +229,14 @@ func TestHubHearsOfNewSources(t *testing.T) {
 	})
 }
 
-// node returns what the hub knows about a node.
+// node returns the hub's view of a node.
 func (h *testHub) node(name string) NodeState {
 	h.Hub.mu.Lock()
 	defer h.Hub.mu.Unlock()
 	return *h.nodes[name]
 }
 
-// A new process can answer at the address of an earlier one. Then the hub must not follow the new process twice.
+// When a new process takes over an old one's address, the hub must not follow it twice.
 func TestHubNoticesAnotherProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -255,8 +255,8 @@ func TestHubNoticesAnotherProcess(t *testing.T) {
 	})
 }
 
-// The hub reports that a node has left, and not that the node is silent or dead. The hub learns this from the node
-// itself or, if the connections of the node break first, from another node.
+// A node that leaves must be reported as left, not silent or dead. The hub may hear that from the node itself or, if
+// the connection breaks first, from a peer.
 func TestHubSeesNodeLeave(t *testing.T) {
 	for _, test := range []struct {
 		tell func(larry, gary *testNode)
@@ -284,7 +284,7 @@ func TestHubSeesNodeLeave(t *testing.T) {
 	}
 }
 
-// The hub calls a silent node again and again, but with pauses. Once the node answers, the hub reports it as heard.
+// The hub must retry a silent node with backoff, and report it as heard once it responds.
 func TestHubHearsNodeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gary, _ := newTestNode("gary").source()
@@ -318,7 +318,7 @@ func TestHubHearsNodeAgain(t *testing.T) {
 	})
 }
 
-// A node with an old version of parking cannot send events. The hub calls it only once, and then waits until it ends.
+// An old version of parking can't stream events. The hub must try it only once, but still notice its death.
 func TestHubMeetsOldVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var attempts atomic.Int32
@@ -350,7 +350,7 @@ func TestHubMeetsOldVersion(t *testing.T) {
 	})
 }
 
-// The hub corrects the times in the events of a node whose clock is wrong by an hour.
+// Event times must be corrected for a node whose clock is an hour ahead.
 func TestHubCorrectsClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -378,7 +378,7 @@ func TestHubCorrectsClocks(t *testing.T) {
 	})
 }
 
-// Whatever a node sends, the hub keeps working for the other nodes.
+// Malformed events from one node must not disrupt the others' streams.
 func TestHubRejectsNonsense(t *testing.T) {
 	const snapshot = `{"kind":"snapshot","at":1,"node":"gary","part":true,"nodes":[{"name":"gary","life":"gary/00000001","state":"up","digest":"d","gates":[],"sees":[]}],"lots":{"d":[]}}`
 	synctest.Test(t, func(t *testing.T) {
@@ -427,8 +427,8 @@ func TestHubRejectsNonsense(t *testing.T) {
 	})
 }
 
-// Some time after the last reader has gone, the hub stops following the nodes. The next reader gets a snapshot, whose
-// number is greater than those of all earlier events.
+// The hub must stop following the nodes idleTimeout after the last reader leaves. Event IDs must keep increasing when
+// it resumes.
 func TestHubRests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -451,8 +451,8 @@ func TestHubRests(t *testing.T) {
 	})
 }
 
-// A page that opens late begins in the middle of the log, and still knows all vehicles: the hub has asked the nodes for
-// new snapshots in the meantime.
+// A page opened after the log was trimmed must still learn of every vehicle, from the snapshots that the hub has
+// requested along the way.
 func TestHubForgetsOldEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		larry, gary := newTestNode("larry"), newTestNode("gary")
@@ -493,7 +493,8 @@ func TestHubForgetsOldEvents(t *testing.T) {
 	})
 }
 
-// The port of a killed process may accept one more connection. The other nodes react before the hub has tried again.
+// A killed process's port may accept one more connection, so the hub confirms the death only on a retry, after other
+// nodes have reacted. The death must be backdated to when the stream broke.
 func TestDeathIsDatedToTheBreak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, stop := newTestNode("gary").source()

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// testMerger returns an open merger without events.
+// testMerger returns an open, empty merger. Its snapshot has ID 1000.
 func testMerger() *merger {
 	m := newMerger(999)
 	m.open(&Event{Kind: KindSnapshot}, 0)
@@ -19,7 +19,7 @@ func change(at Millis, dot string) *Event {
 	return &Event{Kind: KindChange, At: at, Node: "larry", Digest: dot, Taken: new(1), Made: []LotChange{{Dot: dot, What: "entry"}}}
 }
 
-// read returns the lines after the line with the given number, as events.
+// read decodes the lines that follow the given ID.
 func (m *merger) read(t *testing.T, after uint64) (ids []uint64, events []*Event) {
 	t.Helper()
 	for _, l := range m.linesAfter(after) {
@@ -32,7 +32,7 @@ func (m *merger) read(t *testing.T, after uint64) (ids []uint64, events []*Event
 	return ids, events
 }
 
-// The readers get the events in the order of their times, whatever the order of their arrival.
+// Readers must get events in time order, whatever order they arrived in.
 func TestMergerSorts(t *testing.T) {
 	m := testMerger()
 	for _, at := range []Millis{5, 3, 9, 4} {
@@ -54,12 +54,12 @@ func TestMergerSorts(t *testing.T) {
 	}
 }
 
-// A reader asks for the lines after the last one that it has. If the merger has dropped the next line, or if the number
-// of the last line is from another process, the reader first gets a snapshot.
+// A reader must resume after its last ID. If the next line has been dropped, or the ID came from another process, it
+// must get a snapshot first.
 func TestMergerResumes(t *testing.T) {
 	m := testMerger()
 	m.addCheckpoint(&Event{Kind: KindSnapshot})
-	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "second"}) // removes the first checkpoint
+	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "second"}) // evicts the first checkpoint
 	first := m.lastID
 	for i := range 3 {
 		m.hold(change(Millis(i+1), fmt.Sprint(i)))
@@ -89,7 +89,7 @@ func TestMergerResumes(t *testing.T) {
 	}
 }
 
-// The memory of a merger is bounded, even if the events are large or their times lie in the future.
+// A merger's memory must stay bounded, even if events are large or dated in the future.
 func TestMergerLimits(t *testing.T) {
 	m := testMerger()
 	for i := range maxHeld {
@@ -109,8 +109,8 @@ func TestMergerLimits(t *testing.T) {
 	}
 }
 
-// Several nodes report the same fault. The readers get each change of the fault once, even if a slow node reports
-// the fault after its end.
+// Several nodes report the same fault. Readers must see each transition once, even if a slow node reports the fault
+// after it has healed.
 func TestMergerFaults(t *testing.T) {
 	m := testMerger()
 	for i, e := range []*Event{
@@ -140,8 +140,8 @@ func TestMergerFaults(t *testing.T) {
 	}
 }
 
-// An author gossips a change as soon as it makes the change. So the merger knows when the author sent the message. But
-// if a fault stopped this message, a later one brought the change, and nobody knows when that was sent.
+// Authors gossip immediately, so a gossiped change's send time must be its creation time. If a fault blocked that first
+// message, the send time must be left unknown.
 func TestMergerTimesGossip(t *testing.T) {
 	m := testMerger()
 	merge := func(at Millis, dot, node string) {
@@ -163,8 +163,7 @@ func TestMergerTimesGossip(t *testing.T) {
 	}
 }
 
-// If too many events wait for their time, the merger releases the older half of them early. It loses none, and keeps
-// their order. The same happens the next time.
+// Whenever too many events are held, the merger must release the older half early, in order and without loss.
 func TestMergerReleasesEarly(t *testing.T) {
 	m := testMerger()
 	count := 0
@@ -192,7 +191,7 @@ func TestMergerReleasesEarly(t *testing.T) {
 	}
 }
 
-// The merger forgets old reports about faults if there are too many. Until then it passes on each fault once.
+// The merger must deduplicate up to maxFaults faults, and then start over.
 func TestMergerRemembersFaults(t *testing.T) {
 	m := testMerger()
 	learn := func(id int) (isNew bool) { return m.recordFault(FaultID(id), 2) }

@@ -17,7 +17,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// recordVehicles returns the histories of some nodes after so many vehicles have come in.
+// recordVehicles returns the histories of a cluster after the given number of vehicles have entered.
 func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 	archive := history.NewDir(b.TempDir(), "test")
 	var ledgers []*replica.Store
@@ -69,7 +69,7 @@ func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 	return all
 }
 
-// The past has at most maxPast events. The snapshot before them describes what happened earlier.
+// The past must be capped at maxPast events, with everything earlier folded into the leading snapshot.
 func TestPastIsLimited(t *testing.T) {
 	const nodes = 3
 	for _, vehicles := range []int{10, maxPast + 500} {
@@ -101,8 +101,8 @@ func TestPastIsLimited(t *testing.T) {
 	}
 }
 
-// Several nodes record the same fault, and none of them records which links it cuts. The past has each fault once, with
-// its links. It also says why a node has started a gate.
+// Several nodes record the same fault, without its links. The past must show it once, with the links filled in, and say
+// why a gate moved.
 func TestPastCompletesEvents(t *testing.T) {
 	at := Millis(0)
 	event := func(node string, e Event) *Event {
@@ -143,7 +143,7 @@ func TestPastCompletesEvents(t *testing.T) {
 	}
 }
 
-// A broken node can send a history with impossible records. The replay skips these records.
+// Replay must tolerate impossible records from a broken node.
 func TestPastOfMalformedHistories(t *testing.T) {
 	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 1}, {Node: "gary", Incarnation: 2}, {Node: "moe"}}
@@ -176,7 +176,7 @@ func TestPastOfMalformedHistories(t *testing.T) {
 	}
 }
 
-// If a node starts again before its former process counts as dead, the new process has no gates at first.
+// If a node restarts before its previous process is declared dead, the new process must not inherit its gates.
 func TestPastOfRestart(t *testing.T) {
 	started := func(life string, at Millis) *Event {
 		return &Event{Kind: KindLife, Turn: TurnStarted, Node: "larry", Life: life, At: at}
@@ -190,8 +190,8 @@ func TestPastOfRestart(t *testing.T) {
 	}
 }
 
-// A reader of the past gets it in parts, and then the lines of the log. The events that are in the first snapshot of the
-// log come only once, at their real times. Later, the log begins with another snapshot, and the past is gone.
+// A reader must get the past and then the live log, in time order. Events covered by the log's first snapshot must
+// appear only once. Once that snapshot is evicted, the past goes with it.
 func TestReadersOfPast(t *testing.T) {
 	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))

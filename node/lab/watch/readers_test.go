@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// The hub works as long as it has any reader. All readers get the same lines, and each continues after its own last
-// one.
+// The hub must keep running while any reader remains. Readers must get the same lines, each from its own position.
 func TestHubServesSeveralReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -52,8 +51,7 @@ func TestHubServesSeveralReaders(t *testing.T) {
 	})
 }
 
-// A node answers, and then hangs without breaking the connection. The hub notices the silence, hangs up and calls
-// again, each time.
+// If a node hangs without closing its connection, the hub must notice the missed heartbeats and reconnect, every time.
 func TestHubHangsUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -97,8 +95,7 @@ func TestHubHangsUp(t *testing.T) {
 	})
 }
 
-// The clock of another host counts as right if it may be equal to ours: the host read it at some moment during the
-// call.
+// A remote clock reading that falls within the round trip must count as zero offset. Any other is measured from the midpoint.
 func TestClockOffset(t *testing.T) {
 	asked := time.Unix(1_800_000_000, 0)
 	answered := asked.Add(100 * time.Millisecond)
@@ -119,7 +116,7 @@ func TestClockOffset(t *testing.T) {
 	}
 }
 
-// A reader gets at most maxLines lines at once, and then the next ones. It misses none.
+// A reader must get every line, in batches of at most maxLines.
 func TestReaderGetsAllLinesInParts(t *testing.T) {
 	m := testMerger()
 	const count = 2*maxLines + 1
@@ -142,8 +139,8 @@ func TestReaderGetsAllLinesInParts(t *testing.T) {
 	}
 }
 
-// A node restarts so fast that its new process answers before the hub notices the end of the former one. The page gets
-// the end and the start once, in this order, each time.
+// If a restarted node responds before the hub notices the old process's death, the page must still get one death
+// followed by one start.
 func TestHubNoticesLateDeath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		process := func(incarnation uint64) (*testNode, Source, func()) {
@@ -174,7 +171,7 @@ func TestHubNoticesLateDeath(t *testing.T) {
 	})
 }
 
-// A tracer of a node in a group stops listening to all topics when its receiver goes.
+// A tracer must unsubscribe from the Raft topics too when its receiver goes away.
 func TestGroupIsUnheardAfterwards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newGroupNode(groupIn(1))

@@ -14,7 +14,7 @@ import (
 	"parking/node/event"
 )
 
-// A client gets the events of another process, and the answers to its commands, also if it connects again.
+// Events and commands must work over HTTP, including after a reconnect.
 func TestClientAndServer(t *testing.T) {
 	n := newTestNode("larry")
 	server := Server{Tracer: n.Tracer, Exec: func(_ context.Context, line string) (string, lot.Code) { return "answer to " + line, lot.Full }}
@@ -64,7 +64,7 @@ func TestClientAndServer(t *testing.T) {
 	}
 }
 
-// If the connection to a receiver breaks, the tracer returns the error, and no longer listens to the node.
+// If the receiver fails, Follow must return its error and unsubscribe from the bus.
 func TestReceiverFails(t *testing.T) {
 	broken := errors.New("test: broken")
 	for calls := range 4 {
@@ -83,7 +83,7 @@ func TestReceiverFails(t *testing.T) {
 	}
 }
 
-// A node that is alone leaves at once. Its receivers still learn that it has left, and has not died.
+// A lone node exits as soon as it leaves. Its final event must still be flushed, or the leave would look like a crash.
 func TestLastEvents(t *testing.T) {
 	n := newTestNode("larry")
 	ctx, end := context.WithCancel(t.Context())

@@ -18,7 +18,6 @@ import (
 	"parking/node/member"
 )
 
-// A snapshot has each field of the state of the node.
 func TestSnapshotHasEachField(t *testing.T) {
 	n := newGroupNode(groupIn(7))
 	n.Page = func() string { return "http://larry" }
@@ -70,7 +69,7 @@ func TestSnapshotHasEachField(t *testing.T) {
 	}
 }
 
-// The latest entries are the same as in a sorted list of all. The test draws the entries at random.
+// On random input, latestEntries must agree with a full sort.
 func TestLatestEntriesEqualModel(t *testing.T) {
 	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	for _, limit := range []int{1, 2, 10} {
@@ -93,15 +92,15 @@ func TestLatestEntriesEqualModel(t *testing.T) {
 	}
 }
 
-// A batch lists its steps until it has more than maxListed steps or maxChanges changes. Then it sums up all of them.
-// The next batch lists its steps again.
+// A batch must list its steps individually up to maxListed steps or maxChanges changes, and aggregate them all beyond
+// that. Aggregation must not carry over to the next batch.
 func TestBatchIsLimited(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())
 	defer stop()
 	for _, test := range []struct {
-		steps, changes int // the number of steps, and of the changes in each step
+		steps, changes int // changes is per step
 		isAggregated   bool
 	}{{maxListed, 1, false}, {maxListed + 1, 1, true}, {1, maxChanges, false}, {1, maxChanges + 1, true}, {2, maxChanges / 2, false}, {2, maxChanges/2 + 1, true}} {
 		for _, way := range []event.Way{event.Own, event.Pull} {
@@ -117,7 +116,7 @@ func TestBatchIsLimited(t *testing.T) {
 					s.Changes = append(s.Changes, change)
 				}
 				n.Bus.Applied.Emit(s)
-				clear(s.Changes) // the node uses the memory again
+				clear(s.Changes) // a real node reuses this slice
 			}
 			b := c.takeBatch()
 			events := n.describe(&b)
@@ -168,8 +167,8 @@ func TestBatchIsLimited(t *testing.T) {
 	}
 }
 
-// A batch has at most maxListed events of each kind. Only a snapshot can describe the others, unless the last event
-// stands for them.
+// A batch must list at most maxListed events of each kind. Excess commands leave it incomplete, which calls for a
+// snapshot. Excess refusals are counted in one final event.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())
@@ -196,7 +195,7 @@ func TestListsAreLimited(t *testing.T) {
 	}
 }
 
-// Gates that start or stop one after the other for the same reason share an event.
+// Consecutive gate starts, or stops, with the same reason must be merged into one event.
 func TestGatesShareEvent(t *testing.T) {
 	gate := func(g lot.GateID, on bool, why string) *Event {
 		return &Event{Kind: KindGate, Gates: []lot.GateID{g}, On: new(on), Why: why}

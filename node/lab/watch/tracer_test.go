@@ -20,7 +20,7 @@ import (
 	"parking/node/member"
 )
 
-// A testNode has the parts of a node that a tracer watches, but no network.
+// A testNode is just enough of a node for a Tracer to watch. It has no network.
 type testNode struct {
 	*Tracer
 	mu      sync.Mutex
@@ -50,7 +50,7 @@ func newTestNode(name string) *testNode {
 	return n
 }
 
-// move records that a vehicle has entered or left.
+// move records an entry, or an exit if out is true.
 func (n *testNode) move(t *testing.T, plate string, out bool) {
 	t.Helper()
 	r := lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(plate), Gate: 1, Out: out}}}
@@ -59,7 +59,7 @@ func (n *testNode) move(t *testing.T, plate string, out bool) {
 	}
 }
 
-// run starts a gate on the node, or stops it.
+// run starts or stops a gate.
 func (n *testNode) run(g lot.GateID, on bool) {
 	transition := event.Stopped
 	n.mu.Lock()
@@ -71,7 +71,7 @@ func (n *testNode) run(g lot.GateID, on bool) {
 	n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: transition})
 }
 
-// follow returns a function that returns the events of a node since its last call.
+// follow starts following n. Each call to next returns the events since the previous call.
 func (n *testNode) follow(t *testing.T) (next func() []*Event) {
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
@@ -99,7 +99,7 @@ func kindsOf(events []*Event) (all []string) {
 	return all
 }
 
-// While nobody follows a node, nothing listens to its bus, so that the node does no work for live pages.
+// An unwatched node must have no listeners on its bus, so that the live page costs it nothing.
 func TestNobodyFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -127,8 +127,8 @@ func TestNobodyFollows(t *testing.T) {
 	})
 }
 
-// A tracer reports up to 50 steps in 20 ms one by one. If there are more, it only counts them, and sends a snapshot
-// when the load is over.
+// A tracer must report up to maxListed steps per flush individually. Beyond that, it must only count them, and send a
+// snapshot once the burst is over.
 func TestFold(t *testing.T) {
 	for _, steps := range []int{maxListed, maxListed + 1} {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
@@ -162,12 +162,12 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// The snapshots of a large lot take long. After each of them, the tracer pauses for fifty times as long, even if the
-// node never has a rest.
+// Snapshots of a large lot are expensive. After each one, the tracer must pause for snapshotPauseFactor times as long
+// as it took, even under constant change.
 func TestSnapshotsPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
-		const effort = 100 * time.Millisecond // how long a snapshot takes
+		const effort = 100 * time.Millisecond // time per snapshot
 		var snapshots []time.Time
 		n.Page = func() string {
 			snapshots = append(snapshots, time.Now())
@@ -176,10 +176,10 @@ func TestSnapshotsPause(t *testing.T) {
 		}
 		next := n.follow(t)
 		for range 600 {
-			n.Bus.Member.Emit(event.MemberChanged{}) // only a snapshot can describe such a change
+			n.Bus.Member.Emit(event.MemberChanged{}) // forces a snapshot
 			time.Sleep(effort)
 		}
-		time.Sleep(2 * snapshotPauseFactor * effort) // until the last snapshot is complete
+		time.Sleep(2 * snapshotPauseFactor * effort) // let the last snapshot finish
 		next()
 		if len(snapshots) < 10 {
 			t.Errorf("only %d snapshots in a minute", len(snapshots))
@@ -192,7 +192,7 @@ func TestSnapshotsPause(t *testing.T) {
 	})
 }
 
-// While a receiver does not read, the tracer keeps a bounded number of facts, and then continues with a snapshot.
+// While the receiver is blocked, the tracer's buffer must stay bounded. It must then catch up with a snapshot.
 func TestSlowReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -232,17 +232,17 @@ func TestSlowReceiver(t *testing.T) {
 	})
 }
 
-// A node reports a change as lost only for the nodes that its own faults cut off from it.
+// A change must be reported as lost only on the author's outgoing links that are cut.
 func TestLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
 		next := n.follow(t)
 		n.Links.Add(fault.Fault{ID: 7 << 11, Links: map[fault.Link]fault.Effect{
 			{From: "larry", To: "gary"}:  {Cut: true},
-			{From: "harry", To: "larry"}: {Cut: true},        // larry does not hear harry, but harry hears larry
-			{From: "gary", To: "harry"}:  {Cut: true},        // concerns other nodes
-			{From: "larry", To: "moe"}:   {Drop: .5},         // nobody knows which messages get lost
-			{From: "larry", To: "curly"}: {Delay: time.Hour}, // late is not lost
+			{From: "harry", To: "larry"}: {Cut: true},        // inbound only; harry still hears larry
+			{From: "gary", To: "harry"}:  {Cut: true},        // doesn't involve larry
+			{From: "larry", To: "moe"}:   {Drop: .5},         // no way to tell which messages are dropped
+			{From: "larry", To: "curly"}: {Delay: time.Hour}, // late, but not lost
 		}})
 		next()
 		n.move(t, "ABC 1", false)
@@ -263,7 +263,7 @@ func TestLost(t *testing.T) {
 	})
 }
 
-// When a pause ends, the process runs again, unless another pause has replaced this one or the process has ended.
+// The end of a pause must be reported as a resume, unless another pause replaced it or the process exited.
 func TestPauses(t *testing.T) {
 	for _, test := range []struct {
 		news.FaultChanged
