@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// The changes of several processes arrive by turns. The replica remembers all of them in a few runs, until other runs
-// have filled its ring buffer.
+// Interleaved changes from different authors must collapse into a few runs, which last until newer runs overwrite the
+// ring buffer.
 func TestArrivalsKeepLatest(t *testing.T) {
 	var a arrivals
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 2}}
@@ -37,7 +37,7 @@ func TestArrivalsKeepLatest(t *testing.T) {
 			}
 		}
 	}
-	for seq := uint64(1); seq <= maxRuns; seq++ { // no change follows the one before
+	for seq := uint64(1); seq <= maxRuns; seq++ { // gaps make each change a separate run
 		apply(event.Pull, lot.Host{Node: "joe"}, 2*seq)
 	}
 	if found, _, hasWrapped := a.find(lot.ChangeID{Host: hosts[0], Seq: 2}); found.way != "" || !hasWrapped {
@@ -48,7 +48,7 @@ func TestArrivalsKeepLatest(t *testing.T) {
 	}
 }
 
-// The route of a change says how the first copy has come, whichever way it took, and how many copies have come.
+// A change's route must report how its first copy arrived, and how many copies were received.
 func TestRoutes(t *testing.T) {
 	moe, bus := newTestLedger("moe")
 	i := newTestInspector(moe, bus)

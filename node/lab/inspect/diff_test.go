@@ -12,8 +12,8 @@ import (
 	"parking/node/event"
 )
 
-// Replicas compare whole states if their logs no longer have all changes. The result names the same vehicles, in both
-// directions.
+// If a replica's log has been trimmed, the diff falls back on full states. It must find the same vehicles either way,
+// in both directions.
 func TestDifferenceOfStates(t *testing.T) {
 	for _, logSizes := range [][2]int{{crdt.DefaultLog, crdt.DefaultLog}, {1, 1}, {1, crdt.DefaultLog}, {crdt.DefaultLog, 1}} {
 		newReplica := func(name string, logSize int) *replica.Store {
@@ -92,7 +92,7 @@ func TestDifferenceOfStates(t *testing.T) {
 	}
 }
 
-// movements formats the entries and exits in a difference, sorted by plate.
+// movements returns c's entries and exits as sorted strings, such as "A in".
 func movements(c MissingChanges) (all []string) {
 	for _, m := range c.First {
 		direction := " in"
@@ -105,7 +105,7 @@ func movements(c MissingChanges) (all []string) {
 	return all
 }
 
-// The comparison of two replicas lists a limited number of changes, the earliest first, and counts the others.
+// A diff must list only the earliest MaxDiff changes, and count the rest.
 func TestDifferenceIsLimited(t *testing.T) {
 	for _, count := range []int{1, MaxDiff, MaxDiff + 1, 16 * MaxDiff, 40*MaxDiff + 1} {
 		larry, _ := newTestLedger("larry")

@@ -23,7 +23,7 @@ import (
 	"connectrpc.com/connect"
 )
 
-// A faultyPeer is a peer that may violate the protocol.
+// A faultyPeer is a stub peer that can violate the protocol.
 type faultyPeer struct {
 	wireconnect.UnimplementedPeerHandler
 	digest []byte
@@ -82,7 +82,7 @@ func (h inMemory) RoundTrip(req *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// Whatever a peer answers, look returns after a limited time and does not change the replica.
+// However a peer misbehaves, fetchReplica must fail within a bounded time and leave the local replica unchanged.
 func TestLookWithWrongAnswers(t *testing.T) {
 	other := crdt.New(crdt.NewReplica("larry", 2), crdt.DefaultLog)
 	version := &wire.PullChunk{Version: crdt.EncodeVersion(other.Version())}
@@ -122,7 +122,7 @@ func TestLookWithWrongAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				defer time.Sleep(2 * time.Second) // wait until the slow peer notices that the connection has ended
+				defer time.Sleep(2 * time.Second) // let a slow peer notice the closed connection
 				s := replica.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 				s.Update(func(d *crdt.Document) []crdt.Mutation {
 					return []crdt.Mutation{d.Enter(time.Now(), "MINE", 1)}
@@ -146,12 +146,12 @@ func TestLookWithWrongAnswers(t *testing.T) {
 	}
 }
 
-// noPeers are the peers of a replicator that is alone.
+// noPeers is an empty peer set.
 type noPeers struct{ replicate.Peers }
 
 func (noPeers) Names() []string { return nil }
 
-// A replicaPeer answers for a replica.
+// A replicaPeer serves a real replica's Digest and Pull RPCs.
 type replicaPeer struct {
 	wireconnect.UnimplementedPeerHandler
 	replicate.Server
@@ -165,7 +165,7 @@ func (p replicaPeer) Pull(_ context.Context, r *connect.Request[wire.PullRequest
 	return p.Replicator.Answer("larry", r.Msg, stream.Send)
 }
 
-// The comparison finds exactly the changes that only one replica has, again and again, and changes nothing.
+// A diff must find the changes that only one replica holds, without modifying either replica.
 func TestLookFindsDifferences(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	moe, bus := newTestLedger("moe")

@@ -16,7 +16,7 @@ func newLedger(name string) *replica.Store {
 	return replica.New(lot.Host{Node: name, Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 }
 
-// In a very large lot, a search compares only some plates. It still finds every plate that is typed completely.
+// Search scans only part of a very large lot, but must still find any exact match.
 func TestSearchInLargeLot(t *testing.T) {
 	l := newLedger("larry")
 	l.Update(func(d *crdt.Document) []crdt.Mutation {
@@ -33,7 +33,7 @@ func TestSearchInLargeLot(t *testing.T) {
 	}
 }
 
-// Search finds vehicles by the beginning of their plates, in any letter case, up to the limit.
+// Search must match plate prefixes case-insensitively, and respect the limit.
 func TestSearch(t *testing.T) {
 	l := newLedger("larry")
 	l.Update(func(d *crdt.Document) (ms []crdt.Mutation) {

@@ -20,7 +20,7 @@ func newTestLedger(name string) (*replica.Store, *event.Bus) {
 	return replica.New(host, crdt.DefaultLog, time.Now, bus), bus
 }
 
-// newTestInspector returns an Inspector of a replica, whose node has received no gossip.
+// newTestInspector returns an Inspector for l that knows no gossip routes.
 func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 	return New(Config{
 		Self: l.Self().Node(), Replica: l, Bus: bus, Ready: func(context.Context) error { return nil },
@@ -28,12 +28,12 @@ func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 	})
 }
 
-// deliveries lists how changes can arrive, with the way that the command why prints for it.
+// deliveries pairs each way a change can arrive with the way that "why" reports.
 var deliveries = []struct{ way, why event.Way }{
 	{event.Gossip, EventWay}, {event.Fanout, EventWay}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
 }
 
-// The account of a plate names the way and the fate of each entry and exit.
+// Why must report how each of a plate's entries and exits arrived, and what became of it.
 func TestAccountOfPlate(t *testing.T) {
 	larry, bus := newTestLedger("larry")
 	inspector := newTestInspector(larry, bus)
@@ -78,7 +78,7 @@ func TestAccountOfPlate(t *testing.T) {
 			}
 		}
 		var entries []crdt.Mutation
-		for i, c := range deliveries { // concurrent entries by several nodes
+		for i, c := range deliveries { // concurrent entries from different nodes
 			d := crdt.New(crdt.NewReplica(fmt.Sprint("node", len(ways), i), 1), 10)
 			entries = append(entries, d.Enter(tick().Add(2*time.Hour), "A", 12))
 			if err := larry.Merge(entries[i:], replica.Delivery{Way: c.way}); err != nil {
@@ -100,7 +100,7 @@ func TestAccountOfPlate(t *testing.T) {
 		check(false)
 	}
 
-	// An exit arrives before its entry, and then the entry, which no longer counts.
+	// An exit overtakes its entry, which must not count when it arrives.
 	gary := crdt.New(crdt.NewReplica("gary", 1), 10)
 	entry, exit := gary.Enter(now, "B", 1), gary.Exit(now, "B", 1)
 	for i, m := range []crdt.Mutation{exit, entry} {
@@ -137,7 +137,7 @@ func TestAccountOfPlate(t *testing.T) {
 			t.Errorf("%s: the exit has Overtaken = true, want false", call)
 		}
 	}
-	// A whole state brings an entry.
+	// An entry arrives in a full state transfer.
 	gary.Enter(now, "C", 1)
 	if err := larry.MergeState(gary.State(), replica.Delivery{}); err != nil {
 		t.Fatal(err)

@@ -19,8 +19,8 @@ func newLedger(name string) *replica.Store {
 	return replica.New(host, crdt.DefaultLog, time.Now, event.NewBus(host))
 }
 
-// Users load the same saved lot again and again, at two nodes at the same time. Each vehicle is in the lot once, with
-// its gates, nodes and times. A vehicle that has left comes back with the next load.
+// Loading must be idempotent, even on two nodes concurrently, and preserve each entry's gate, node and time. A vehicle
+// that has since left must be restored by the next load.
 func TestSameLotIsLoadedAgain(t *testing.T) {
 	now := time.UnixMilli(1_800_000_000_000)
 	var saved []lot.Vehicle
@@ -71,7 +71,7 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 	}
 }
 
-// The lot changes while a load prepares its changes. The load adds exactly the vehicles that are missing afterwards.
+// If the lot changes between preparing and applying a load, the load must add exactly the vehicles that are then missing.
 func TestChangesDuringLoad(t *testing.T) {
 	entry := lot.Entry{Gate: 1, Node: "moe", Since: time.UnixMilli(1_700_000_000_000)}
 	saved := []lot.Vehicle{{Plate: "B", Entry: entry}, {Plate: "A", Entry: entry}}
@@ -103,7 +103,7 @@ func TestChangesDuringLoad(t *testing.T) {
 	}
 }
 
-// Another node needs five seconds to fetch the changes. A large load waits for it, and a small one does not.
+// The ack timeout must grow with the size of the load. The peer takes five seconds, so only the largest load is confirmed.
 func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	for count, isConfirmed := range map[int]bool{10: false, changesPerWait: false, 2 * changesPerWait: true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -123,8 +123,8 @@ func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	}
 }
 
-// A verdict needs all changes that loaded a saved lot. A replica that has received a whole state knows only the
-// vehicles that are still in the lot, but it knows how many others there were.
+// A verdict needs every change of a load. A replica that received a full state knows only the vehicles still present,
+// so it must return placeholders for the rest.
 func TestLoadedChangesAreNumbered(t *testing.T) {
 	var saved []lot.Vehicle
 	for i := range 12 {

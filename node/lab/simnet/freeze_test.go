@@ -36,7 +36,7 @@ func TestFrozenHostHoldsPacketsAndStreams(t *testing.T) {
 		}
 		far := <-b.StreamCh()
 		b.Freeze(true)
-		b.Freeze(true) // the second call has no effect
+		b.Freeze(true) // Freeze is idempotent
 		a.WriteTo([]byte("in"), b.Addr())
 		b.WriteTo([]byte("out"), a.Addr())
 		near.Write([]byte("stream"))

@@ -10,8 +10,8 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// A pipe delivers each part at its own time, and never before an earlier part. It holds a limited number of bytes, and
-// takes more as soon as a reader has made room, again and again.
+// A pipe must deliver each write at its scheduled time, but never out of order. Its buffer is bounded, and reading must
+// free the space.
 func TestPipe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 10

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A witness notes how a probe would end its test.
+// A witness is a fake testing.TB that records whether a probe skipped or failed the test.
 type witness struct {
 	testing.TB
 	end string

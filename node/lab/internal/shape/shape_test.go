@@ -15,7 +15,7 @@ import (
 
 var writer = lot.Host{Node: "larry", Incarnation: 1}
 
-// stored returns a history of records that have been through the encoder, which truncates long texts.
+// stored returns a history of the records after encoding, which truncates long text.
 func stored(records ...history.Record) []history.History {
 	h := history.History{Host: writer}
 	h.Records.Add(records)
@@ -176,7 +176,7 @@ func TestHeals(t *testing.T) {
 	}
 }
 
-// Any shape that the reader accepts has valid names and effects, and survives being stored again.
+// Any shape that the reader accepts must have valid names and effects, and survive a round trip.
 func FuzzRecords(f *testing.F) {
 	for _, texts := range invalidShapes {
 		f.Add(texts)
