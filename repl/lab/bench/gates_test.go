@@ -9,9 +9,8 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// parseViews reads the views of several nodes, such as "gary harry: larry - larry+gary": the living members, a colon,
-// and the owners of each gate. The - stands for a gate without an owner. The first view is that of gary, the second
-// that of harry, who got it 2 ns after the time settled.
+// parseViews parses gary's view and then harry's. A view such as "gary harry: larry - larry+gary" lists the live
+// members and then each gate's owners, with "-" for none. The second view settles 2 ns after the first.
 func parseViews(settled time.Time, views ...string) (all []*wire.StatsReply) {
 	for i, v := range views {
 		alive, owners, _ := strings.Cut(v, ":")
@@ -60,7 +59,7 @@ func TestShortAgreementIsNotStable(t *testing.T) {
 		for !a.update(views, time.Second) {
 			time.Sleep(time.Millisecond)
 			switch time.Since(begin) {
-			case 1 * time.Second, 3 * time.Second: // the first view becomes equal to the second one
+			case 1 * time.Second, 3 * time.Second: // the views come to agree
 				views = parseViews(time.Now(), "gary harry: gary harry", "gary harry: gary harry")
 			case 1500 * time.Millisecond:
 				views = parseViews(time.Now(), other, "gary harry: gary harry")

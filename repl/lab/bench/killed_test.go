@@ -20,8 +20,7 @@ import (
 
 var vehicles = flag.Int("vehicles", 100_000, "number of vehicles in the lot of TestKilledJoiner")
 
-// TestKilledJoiner kills a joining node at different moments while it receives a large lot. After each
-// restart, the node must have the whole lot.
+// A node killed at any point while receiving a large lot must hold the whole lot after a restart.
 func TestKilledJoiner(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -65,8 +64,8 @@ func TestKilledJoiner(t *testing.T) {
 	}
 }
 
-// fillAndTruncateLog fills the lot of the only node. Then it records so many other entries and exits that the node's
-// log drops the oldest changes. Therefore the node must send its whole state to a joiner, and not only changes.
+// fillAndTruncateLog fills the only node's lot, then records enough extra entries and exits to trim its log. That
+// forces a full state transfer to a joiner.
 func fillAndTruncateLog(t *testing.T, cfg *Config, c *cluster) {
 	t.Helper()
 	if err := (&trial{cfg: cfg, cluster: c, Result: &Result{Size: vehicles}}).fillLot(t.Context()); err != nil {
@@ -81,7 +80,7 @@ func fillAndTruncateLog(t *testing.T, cfg *Config, c *cluster) {
 	}
 }
 
-// launchJoiner starts a joining node, and does not wait until it is ready.
+// launchJoiner starts a joining node without waiting for it to be ready.
 func launchJoiner(t *testing.T, c *cluster) *process.Node {
 	t.Helper()
 	joiner, err := c.group.Launch(joiningNode, []string{"--spaces", fmt.Sprint(lot.MaxSpaces)})
@@ -91,8 +90,8 @@ func launchJoiner(t *testing.T, c *cluster) *process.Node {
 	return joiner
 }
 
-// checkJoiner blocks until the joiner is ready, and returns the time when it became ready. It
-// checks that a ready joiner has the whole lot, and that all digests become equal.
+// checkJoiner waits for the joiner and returns the time at which it became ready. It fails the test unless the joiner
+// holds the whole lot by then and all digests converge.
 func checkJoiner(t *testing.T, c *cluster, joiner *process.Node) (ready time.Time) {
 	t.Helper()
 	if err := joiner.Connect(t.Context()); err != nil {
@@ -119,7 +118,7 @@ func checkJoiner(t *testing.T, c *cluster, joiner *process.Node) (ready time.Tim
 	return time.Unix(0, now.GetReady())
 }
 
-// endJoiner makes the joiner leave, and blocks until the other node has noticed it.
+// endJoiner makes the joiner leave, and waits for the other node to notice.
 func endJoiner(t *testing.T, c *cluster) {
 	t.Helper()
 	m := c.members[1]
@@ -137,7 +136,7 @@ func endJoiner(t *testing.T, c *cluster) {
 	}
 }
 
-// pollVehicles asks a starting node for its number of vehicles until the deadline, and describes the last answer.
+// pollVehicles polls a starting node's vehicle count until the deadline, and describes the last response.
 func pollVehicles(t *testing.T, cfg Config, joiner *process.Node, deadline time.Time) (state string) {
 	t.Helper()
 	ctx, cancel := context.WithDeadline(t.Context(), deadline)
@@ -147,7 +146,7 @@ func pollVehicles(t *testing.T, cfg Config, joiner *process.Node, deadline time.
 		t.Fatalf("the runtime directory is one of %q, %v", dirs, err)
 	}
 	state = "no answer yet"
-	var poller *instance // nil: not connected yet
+	var poller *instance // nil until connected
 	defer func() {
 		if poller != nil {
 			poller.client.Close()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Each line replaces the one before, and no line remains, also after an error. The terminal needs no escape codes.
+// The progress bar must redraw in place without escape codes, and be erased at the end, even after an error.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var screen strings.Builder

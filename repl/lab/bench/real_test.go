@@ -35,8 +35,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-// TestMain runs a node instead of the tests if the first argument is "node". Therefore the tests can use
-// their own binary where bench needs the program.
+// TestMain runs a node if the first argument is "node", so that the test binary can stand in for parking.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "node" {
 		if err := runNode(os.Args[2:]); err != nil {
@@ -49,7 +48,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// runNode runs a real node until SIGTERM or the end of its input.
+// runNode runs a real node until SIGTERM or EOF on stdin.
 func runNode(args []string) error {
 	flags := flag.NewFlagSet("node", flag.ExitOnError)
 	name := flags.String("sname", "", "")
@@ -107,7 +106,7 @@ func runNode(args []string) error {
 	return errors.Join(group.Wait(), claim.Release())
 }
 
-// directory is a runtime directory in which all nodes belong to one cluster.
+// directory is a runtime directory that assumes all its nodes belong to one cluster.
 type directory struct {
 	*discover.Reservation
 	dir, name string
@@ -125,8 +124,7 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	return out, err
 }
 
-// smallConfig returns a configuration for a short measurement. At the end of the test, it checks that
-// the measurement has removed all its files.
+// smallConfig returns a configuration for a short benchmark. It fails the test if any temporary files are left behind.
 func smallConfig(t *testing.T, workloads ...string) Config {
 	t.Helper()
 	if testing.Short() {
@@ -195,7 +193,7 @@ func TestEveryWorkload(t *testing.T) {
 	}
 }
 
-// TestRequestsAtLeader checks that bench measures the leader if the cluster has one, and the first node otherwise.
+// Requests must be measured at the leader under Raft, and at the first node otherwise.
 func TestRequestsAtLeader(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -264,7 +262,7 @@ func TestReportAfterInterruption(t *testing.T) {
 		r, err = Run(ctx, cfg, ignoreResult)
 		ended <- err
 	}()
-	// An entry counts once each node has reported it, which a node does only every flushInterval, and later if it is busy.
+	// An entry counts only once every node has reported it. Nodes report every flushInterval, or later if busy.
 	for _, e := range awaitNodes(t, cfg, 3) {
 		awaitEntries(t, e, 600)
 	}
@@ -277,8 +275,7 @@ func TestReportAfterInterruption(t *testing.T) {
 	}
 }
 
-// TestFreeze checks that the freeze workload reports both of its phases, and that no frozen process
-// remains after an interruption.
+// The freeze workload must report both phases, and must not leave a frozen process behind if interrupted.
 func TestFreeze(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -336,7 +333,7 @@ func TestFreeze(t *testing.T) {
 	}
 }
 
-// awaitFrozen blocks until the node's process is stopped.
+// awaitFrozen waits until the node's process is suspended.
 func awaitFrozen(t *testing.T, e discover.LiveNode) {
 	t.Helper()
 	ps, err := gopsutil.NewProcess(int32(e.PID))
@@ -349,7 +346,7 @@ func awaitFrozen(t *testing.T, e discover.LiveNode) {
 	}
 }
 
-// awaitNodes blocks until the runtime directory lists the given number of nodes.
+// awaitNodes waits until the runtime directory lists count nodes.
 func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode) {
 	t.Helper()
 	testkit.Await(t, fmt.Sprint(count, " nodes run"), func() bool {
@@ -361,7 +358,7 @@ func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode)
 	return found
 }
 
-// awaitEntries blocks until a node has so many vehicles.
+// awaitEntries waits until the node holds at least the given number of vehicles.
 func awaitEntries(t *testing.T, e discover.LiveNode, vehicles int) {
 	t.Helper()
 	if !testkit.Poll(clusterTimeout, func() bool {
@@ -377,8 +374,7 @@ func awaitEntries(t *testing.T, e discover.LiveNode, vehicles int) {
 	}
 }
 
-// TestMeasureRunningCluster checks that bench leaves the lot of a running cluster as it was, even after
-// an interruption.
+// Benchmarking an existing cluster must leave its lot unchanged, even if the run is interrupted.
 func TestMeasureRunningCluster(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -433,8 +429,8 @@ func TestMeasureRunningCluster(t *testing.T) {
 	}
 }
 
-// If a node of a running cluster dies, bench still removes its vehicles, and no vehicles of another benchmark. It warns
-// before it fills the lot.
+// If a node of an existing cluster dies, bench must still remove its own vehicles, but not another benchmark's. It must
+// also warn before filling the lot.
 func TestRunningClusterLosesNode(t *testing.T) {
 	t.Parallel()
 	cfg := smallConfig(t, "convergence")
@@ -442,7 +438,7 @@ func TestRunningClusterLosesNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = group.Close(t.Context(), clusterTimeout) }() // reports the killed node
+	defer func() { _ = group.Close(t.Context(), clusterTimeout) }() // fails because of the killed node
 	if _, err := group.Start(t.Context(), []string{"ann", "bob"}, []string{"--spaces", "20"}); err != nil {
 		t.Fatal(err)
 	}

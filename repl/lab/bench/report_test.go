@@ -18,8 +18,8 @@ import (
 	"parking/node/core/wait"
 )
 
-// TestNoCoordinatedOmission stalls a system for a second. All operations that are due during the
-// stall must have a long latency, and not only the operation that was running when the stall began.
+// When the system stalls for a second, every operation due during the stall must show the delay, not just the one in
+// flight when it began.
 func TestNoCoordinatedOmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := new(Result)
@@ -38,7 +38,7 @@ func TestNoCoordinatedOmission(t *testing.T) {
 			t.Fatalf("%d times, %v", len(times), err)
 		}
 		slices.Sort(times)
-		// The stall lasts for half of the two seconds, so half of the operations have to wait.
+		// The stall covers one of the two seconds, so half of the operations wait.
 		for _, q := range []struct{ at, least, most float64 }{{25, 0.001, 0.002}, {75, 0.4, 0.6}, {100, 1, 1.01}} {
 			if got := percentile(times, q.at).Seconds(); got < q.least || got > q.most {
 				t.Errorf("percentile %v is %v s, want %v to %v", q.at, got, q.least, q.most)
@@ -47,7 +47,7 @@ func TestNoCoordinatedOmission(t *testing.T) {
 	})
 }
 
-// TestOpenLoop checks that slow operations do not delay later operations, and that an error ends the loop.
+// Slow operations must not delay later ones, and an error must stop the loop.
 func TestOpenLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -77,7 +77,7 @@ func TestOpenLoop(t *testing.T) {
 	})
 }
 
-// testReport returns a report with one result of two runs.
+// testReport returns a report with one result, measured over two runs.
 func testReport() *Report {
 	r := newResult(*findWorkload("catch-up"), &Config{}, 3, 1000, nil)
 	r.LoadBefore, r.LoadDuring, r.Versions = 0.5, 1.25, []string{"parking 9"}

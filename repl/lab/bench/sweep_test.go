@@ -11,7 +11,7 @@ import (
 	"parking/repl/lab/bench/chart"
 )
 
-// plotFunction returns a point of the function y at each x.
+// plotFunction samples y at each x.
 func plotFunction(xs []float64, y func(x float64) float64) (points []chart.Point) {
 	for _, x := range xs {
 		points = append(points, chart.Point{X: x, Y: y(x)})
@@ -38,7 +38,7 @@ func TestFitPowerLaw(t *testing.T) {
 			}
 		}
 	}
-	// Errors that are equally large above and below the fitted line do not change its exponent.
+	// Symmetric noise must not change the exponent.
 	g, ok := fitPowerLaw(plotFunction([]float64{1, 2, 4, 8}, func(x float64) float64 {
 		return x * x * map[float64]float64{1: 2, 2: 0.5, 4: 0.5, 8: 2}[x]
 	}))
@@ -59,15 +59,15 @@ func TestFitPowerLaw(t *testing.T) {
 	}
 }
 
-// sweepReport returns a report of a sweep over three cluster sizes and two lot sizes. A latency and a
-// value grow with the number of nodes. A second value is always 0, so it has no logarithm.
+// sweepReport returns a sweep over three cluster sizes and two lot sizes. One latency and one value grow with the
+// number of nodes. A second value is always 0, which has no logarithm.
 func sweepReport() *Report {
 	r := testReport()
 	r.Results = nil
 	for _, size := range []int{1000, 50_000} {
 		for _, nodes := range []int{3, 10, 50} {
 			result := &Result{Workload: "idle", Nodes: nodes, Size: &size}
-			for range 50 { // a reliable p99 needs 100 latencies
+			for range 50 { // too few for a p99, which needs 100
 				result.addLatency("until it is so", time.Duration(nodes*nodes)*time.Millisecond)
 			}
 			result.addValue("sent", "B", 7*math.Sqrt(float64(nodes)))
@@ -79,7 +79,7 @@ func sweepReport() *Report {
 	return r
 }
 
-// TestGrowth checks that the text, the JSON document and the labels of the charts show how figures grow.
+// Growth exponents must appear in the text, the JSON and the chart labels.
 func TestGrowth(t *testing.T) {
 	r := sweepReport()
 	var out strings.Builder

@@ -69,7 +69,7 @@ func TestCores(t *testing.T) {
 	}
 }
 
-// TestSaturationNote spends real CPU time while the clock is virtual, so the speed of the machine doesn't matter.
+// This test burns real CPU time against a virtual clock, so the machine's speed doesn't matter.
 func TestSaturationNote(t *testing.T) {
 	setQuota(t, "2000 100000") // 20 ms per second
 	for elapsed, want := range map[time.Duration]int{time.Second: 1, time.Hour: 0, 10 * time.Millisecond: 0} {

@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// runFakeNode runs a node until SIGTERM or the end of its input, and returns the exit code. Its last argument says how
-// the node misbehaves: "deaf" ignores SIGTERM, "mute" is never ready, and "N lines" writes N lines and ends.
+// runFakeNode runs until SIGTERM or EOF on stdin, and returns the exit code. The last argument selects a misbehaviour:
+// "deaf" ignores SIGTERM, "mute" never becomes ready, and "N lines" prints N lines and exits.
 func runFakeNode(args []string) int {
 	name, last := args[1], args[len(args)-1]
 	var lines int
@@ -68,7 +68,7 @@ func runFakeNode(args []string) int {
 	return <-ended
 }
 
-// environment is a session that answers each line with the arguments and variables of its process.
+// environment is a fake session that replies to any command with the process's arguments and environment.
 type environment struct{ repl.Session }
 
 func (environment) Exec(_ context.Context, _ repl.CommandLine, _ repl.Options, out, _ io.Writer) error {
@@ -87,8 +87,8 @@ func open(t *testing.T, ledger string) *Group {
 	return g
 }
 
-// A node starts again and again, each time as a new process with the flags of its last start. The group knows which
-// processes run, and at the end it leaves nothing behind.
+// Each restart must create a new process with the same flags. The group must track what is running, and leave nothing
+// behind on Close.
 func TestRestartAgainAndAgain(t *testing.T) {
 	g := open(t, "raft")
 	started, err := g.Start(t.Context(), []string{"larry", "gary"}, []string{"--spaces", "3"})
@@ -133,8 +133,8 @@ func TestRestartAgainAndAgain(t *testing.T) {
 	}
 }
 
-// A node with the longest name starts, however long the temporary directory is. Its files are in that directory, and
-// Close leaves nothing behind.
+// Socket paths are limited in length, but a node with the longest name must start however long the temporary
+// directory's path is. Its socket must be in that directory, and Close must clean up.
 func TestLongTemporaryDirectory(t *testing.T) {
 	for _, length := range []int{37, 49, 200} {
 		temp := testkit.ShortDir(t)
@@ -159,7 +159,7 @@ func TestLongTemporaryDirectory(t *testing.T) {
 	}
 }
 
-// However a node ends, the group says how, and does not wait for ever.
+// However a node exits or hangs, the group must report it and not block for ever.
 func TestEndsOfNodes(t *testing.T) {
 	g := open(t, "")
 	start := func(name, how string) *Node {
@@ -198,7 +198,7 @@ func TestEndsOfNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := good.Signal(syscall.SIGSTOP); err != nil { // a stopped process leaves, too
+	if err := good.Signal(syscall.SIGSTOP); err != nil { // End must work on a suspended process too
 		t.Error(err)
 	}
 	if err := good.End(t.Context(), syscall.SIGTERM); err != nil || good.CheckExit(143) != nil {
@@ -210,7 +210,7 @@ func TestEndsOfNodes(t *testing.T) {
 	}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	for range 50 { // otherwise Close would name nodes that have left in time
+	for range 50 { // Wait must prefer an exit to a done ctx, or Close would blame this node
 		if err := input.Wait(ended); err != nil {
 			t.Fatalf("a node that has ended: %v", err)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// picture has the elements of an SVG that the tests check.
+// picture holds the SVG elements that the tests inspect.
 type picture struct {
 	Charts []struct {
 		Polylines []struct {
@@ -33,7 +33,7 @@ func parse(t *testing.T, svg []byte) (p picture) {
 
 func formatPlain(v float64) string { return strconv.FormatFloat(v, 'g', 4, 64) }
 
-// TestPositions checks where points lie on a linear and on a logarithmic horizontal axis.
+// Points must be placed correctly on both linear and logarithmic x axes.
 func TestPositions(t *testing.T) {
 	for _, log := range []bool{false, true} {
 		c := &Chart{
@@ -66,7 +66,7 @@ func TestPositions(t *testing.T) {
 	}
 }
 
-// TestRoundTicks checks that the vertical axis has few ticks and reaches the highest value.
+// The y axis must have only a few ticks, and still reach the highest value.
 func TestRoundTicks(t *testing.T) {
 	for _, top := range []float64{1e-9, 0.0031, 1, 6.1, 7, 99, 100, 101, 2e6} {
 		ticks := niceTicks(top, formatPlain)
@@ -77,7 +77,7 @@ func TestRoundTicks(t *testing.T) {
 	}
 }
 
-// TestManyLines checks that SVG draws all charts and lines, and wraps a long legend into rows.
+// SVG must draw every chart and line, and wrap a long legend.
 func TestManyLines(t *testing.T) {
 	var charts []*Chart
 	for i := range 3 {
