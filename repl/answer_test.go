@@ -141,7 +141,7 @@ func TestJSONAnswers(t *testing.T) {
 	})
 }
 
-// stub is a Node that returns fixed values, so that tests can use states that a healthy cluster never has.
+// stub is a Node with canned results, for states that a healthy cluster never reaches.
 type stub struct {
 	Node
 	gates   []node.GateState
@@ -218,8 +218,7 @@ func TestWriteFailure(t *testing.T) {
 	checkEqual(t, "no refusal", out.String(), `{"ok":false,"code":"refused","error":"odd"}`+"\n")
 }
 
-// If two nodes record the same plate during a partition, both entries remain. The read command shows the losing
-// entry as a conflict.
+// If two nodes record the same plate during a partition, "read" must count it once and show the losing entry as a conflict.
 func TestReadShowsConflicts(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")
@@ -231,7 +230,7 @@ func TestReadShowsConflicts(t *testing.T) {
 		time.Sleep(time.Second)
 		larry.mustExec(`track_entry "ABC 123" 1`)
 		for _, a := range []*terminal{larry, gary} {
-			a.mustExec("await members 1 1m") // nodes need a varying time to detect a failure
+			a.mustExec("await members 1 1m") // the time to detect a failure varies
 		}
 		l.Net.Heal(larry.host, gary.host)
 		for _, a := range []*terminal{larry, gary} {
@@ -262,7 +261,7 @@ func TestGatesLine(t *testing.T) {
 	})
 }
 
-// Answers fit the screen unless a single word is too wide. Their words are the same on screens of any width.
+// Answers must wrap to the screen's width without losing or changing words.
 func TestAnswersFitTheScreen(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -279,7 +278,7 @@ func TestAnswersFitTheScreen(t *testing.T) {
 		for _, width := range []int{60, 80, 200} {
 			for _, c := range commands {
 				lines := []string{"help " + c.Name}
-				if c.run != nil && c.minArgs == 0 && c.maxArgs <= 1 && c.Name != "kill-node" && c.Name != "story" { // a story is a file
+				if c.run != nil && c.minArgs == 0 && c.maxArgs <= 1 && c.Name != "kill-node" && c.Name != "story" { // a story isn't wrapped
 					lines = append(lines, c.Name)
 				}
 				for _, line := range append(lines, "read --limit 1", `why "ABCDEFGH 0 IJKLM"`, "diff gary") {
@@ -287,7 +286,7 @@ func TestAnswersFitTheScreen(t *testing.T) {
 					at := *larry
 					at.opt.Width, at.opt.Color = width, true
 					narrow := text.StripEscape(at.mustExec(line))
-					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" { // help omits the examples
+					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" { // help drops its examples when narrow
 						t.Errorf("%s on %d columns:\n%s\non any:\n%s", line, width, narrow, wide)
 					}
 					for row := range strings.Lines(narrow) {
@@ -301,7 +300,6 @@ func TestAnswersFitTheScreen(t *testing.T) {
 	})
 }
 
-// Colours do not change the text or the alignment of columns.
 func TestColoursDoNotChangeText(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -346,7 +344,7 @@ func TestFormatAge(t *testing.T) {
 	}
 }
 
-// A terminal can get the text and the JSON document of one execution of a command.
+// With Options.Document set, a single run of a command must produce both its usual text and its usual JSON.
 func TestDocumentBesideText(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -356,7 +354,7 @@ func TestDocumentBesideText(t *testing.T) {
 			both.opt.Document = document
 			changes := strings.HasPrefix(line, "track") || strings.HasPrefix(line, "gate ")
 			got := both.mustExec(line)
-			if changes { // a second execution would fail, because the vehicle is in the lot
+			if changes { // running it again would fail, since the vehicle is already parked
 				checkEqual(t, line, document.String(), `{"ok":true}`+"\n")
 				continue
 			}

@@ -135,8 +135,8 @@ func TestAwaitConvergedTimesOutIfANodeDoesNotAnswer(t *testing.T) {
 	})
 }
 
-// On a screen, the await command shows after a second why the condition does not hold yet. For programs, it writes
-// only the answer.
+// After a second of waiting, "await" must tell a user at a screen why the condition doesn't hold yet. Pipes and JSON
+// consumers must get no such note.
 func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -161,7 +161,7 @@ func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 	})
 }
 
-// After await converged, a user knows which nodes had no part in it.
+// "await converged" must say which nodes it compared, and which it skipped because they had failed.
 func TestAwaitConvergedNamesNodes(t *testing.T) {
 	times := regexp.MustCompile(`[0-9.]+m?s\b`)
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -193,7 +193,7 @@ func TestAwaitConvergedCountsNodes(t *testing.T) {
 		larry.mustExec("await vehicle LATE 0s")
 		larry.mustFail("await converged 1 node", lot.Timeout, "timed out after 10s waiting for converged 1 node; alive: 2 (gary larry)")
 
-		larry.mustExec("isolate gary") // gary still counts as alive for a moment
+		larry.mustExec("isolate gary") // gary isn't marked as failed right away
 		larry.mustFail("await converged 2 nodes 50ms", lot.Timeout,
 			"timed out after 50ms waiting for converged 2 nodes; no answer from gary")
 	})

@@ -11,7 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The link is on a disk of its own because permissions alone wouldn't stop root from writing to its directory.
+// The backup must go beside the link, or beside its target if the link's directory is read-only. That takes a separate
+// disk, because permissions alone wouldn't stop root from writing.
 func TestBackupThroughLink(t *testing.T) {
 	for name, isReadOnly := range map[string]bool{"writable": false, "read-only": true} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	sharedVehicle = `{"plate":"ABC 123","gate":1,"node":"larry","since":"2026-03-01T12:00:00Z"}` // as in smallLot
+	sharedVehicle = `{"plate":"ABC 123","gate":1,"node":"larry","since":"2026-03-01T12:00:00Z"}` // the vehicle in smallLot
 	otherVehicle  = `{"plate":"OTHER","gate":1,"node":"larry","since":"2026-03-01T12:00:00Z"}`
 )
 
@@ -123,7 +123,7 @@ func TestSaveNeverOverwritesBackup(t *testing.T) {
 	}
 }
 
-// Whether the backup fails or the save after it, the directory is left as it was.
+// If the backup fails, or the save that follows it, the directory must be left as it was.
 func TestFailedBackupChangesNothing(t *testing.T) {
 	const diskSize = 1 << 20
 	for name, c := range map[string]struct {

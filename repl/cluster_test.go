@@ -21,30 +21,34 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 
-// testCluster is a cluster of real nodes in virtual time, on a network in memory.
+// A testCluster runs real nodes on an in-memory network, in virtual time, so sleeps and timeouts cost almost nothing.
+// To write a test, call withCluster, add nodes with start, and type commands at the terminals it returns.
+// rebalance_test.go is a good one to copy. If canned results from the node will do, use a fakeNode instead.
 type testCluster struct {
 	*simcluster.Cluster
 	t    *testing.T
-	port int // of the latest node
+	port int // last port assigned; the first node gets 7001
 
 	mu  sync.Mutex
 	dir []node.Neighbour
 }
 
-// withCluster runs f in virtual time, and then ends all nodes.
+// withCluster marks the test as parallel and calls f with an empty cluster inside a synctest bubble, whose clock starts
+// at 2000-01-01 00:00 UTC. It stops all nodes when f returns. A leaked goroutine fails the test.
 func withCluster(t *testing.T, f func(t *testing.T, l *testCluster)) {
 	t.Helper()
 	t.Parallel()
 	withLoneCluster(t, f)
 }
 
-// withLoneCluster is withCluster for a test that must not run beside others.
+// withLoneCluster is like withCluster, but doesn't call t.Parallel.
 func withLoneCluster(t *testing.T, f func(t *testing.T, l *testCluster)) {
 	t.Helper()
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) { f(t, &testCluster{Cluster: c, t: t, port: 7000}) })
 }
 
-// directory is a node.Directory with all nodes that the cluster has started.
+// directory is how new nodes discover the cluster. It lists every node that start has returned, even those that have
+// crashed since.
 type directory struct{ l *testCluster }
 
 func (directory) Publish(string, uint64) error { return nil }
@@ -57,17 +61,18 @@ func (d directory) Neighbours() ([]node.Neighbour, error) {
 
 func (directory) Accept(_, _ []string) error { return nil }
 
-// terminal runs lines on the engine of one node.
+// A terminal runs commands on one node, like a user at its prompt. Commands that the prompt handles itself, such as
+// "save" and "source", need a Shell on top of the Engine.
 type terminal struct {
 	*Engine
 	node  *node.Node
 	t     *testing.T
 	opt   Options
 	host  *simnet.Host
-	crash func() // disconnects the node at once, as kill -9 does
+	crash func() // drops the node off the network without warning, like kill -9
 }
 
-// newUnstartedNode returns a node that does not run.
+// newUnstartedNode returns a node called larry that is never run, and so never becomes ready.
 func newUnstartedNode(t *testing.T) *node.Node {
 	t.Helper()
 	cfg, host := simcluster.Config(t, simnet.New(1, time.Millisecond), "larry", 7001)
@@ -75,7 +80,8 @@ func newUnstartedNode(t *testing.T) *node.Node {
 	return newNode(t, cfg)
 }
 
-// start starts a node, and returns its terminal when the node is ready.
+// start adds a node to the cluster, applying each change to its Config first, and returns its terminal once the node is
+// ready. Other nodes may not have noticed it yet; to be sure, run "await members N" on them.
 func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal {
 	l.t.Helper()
 	l.port++
@@ -96,7 +102,7 @@ func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal
 	}
 }
 
-// newNode returns a node that claims to have a live page.
+// newNode builds a node with a made-up live page URL for "ui" to print.
 func newNode(t *testing.T, cfg node.Config) *node.Node {
 	t.Helper()
 	cfg.Page = func() string { return "http://127.0.0.1:4000/ui?key=K" }
@@ -107,21 +113,21 @@ func newNode(t *testing.T, cfg node.Config) *node.Node {
 	return n
 }
 
-// json returns a terminal for JSON answers on the same node.
+// json returns a copy of the terminal that prints JSON instead of tables.
 func (a *terminal) json() *terminal {
 	b := *a
 	b.opt.Format = JSON
 	return &b
 }
 
-// exec runs a line and returns its output.
+// exec runs a command line. out is its answer, and remarks holds the warnings and notes printed alongside.
 func (a *terminal) exec(line string) (out, remarks string, err error) {
 	var o, r strings.Builder
 	err = a.Exec(a.t.Context(), Parse(line), a.opt, &o, &r)
 	return o.String(), r.String(), err
 }
 
-// mustExec runs a line that must succeed, and returns its answer.
+// mustExec is like exec, but returns only the answer, and stops the test on an error.
 func (a *terminal) mustExec(line string) string {
 	a.t.Helper()
 	out, _, err := a.exec(line)
@@ -131,7 +137,8 @@ func (a *terminal) mustExec(line string) string {
 	return out
 }
 
-// mustFail runs a line. The line must fail with the given code and text, and must not change the lot.
+// mustFail fails the test unless line returns an error with exactly this code and text, prints no answer and leaves the
+// lot unchanged.
 func (a *terminal) mustFail(line string, code lot.Code, text string) {
 	a.t.Helper()
 	before := a.node.Digest()
@@ -153,7 +160,6 @@ func (a *terminal) mustFail(line string, code lot.Code, text string) {
 	}
 }
 
-// checkEqual reports an error if two texts differ.
 func checkEqual(t *testing.T, what, got, want string) {
 	t.Helper()
 	if got != want {
@@ -161,5 +167,5 @@ func checkEqual(t *testing.T, what, got, want string) {
 	}
 }
 
-// waitForMinute waits for the next full minute, so that tests know the times in answers.
+// waitForMinute sleeps until the next whole minute of virtual time, which makes timestamps in the output predictable.
 func waitForMinute() { time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute))) }

@@ -57,7 +57,7 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 	}
 }
 
-// Each command refuses one argument too few and one too many, and accepts its own example.
+// Every command must reject one argument too few or too many, and accept its own example.
 func TestNumberOfArguments(t *testing.T) {
 	for _, c := range commands {
 		if c.minArgs > 0 {

@@ -114,7 +114,7 @@ func TestComplete(t *testing.T) {
 				t.Errorf("%.60q: %s, want %s", before, got, want)
 			}
 		}
-		if got := suggestionTexts(larry.Complete(t.Context(), "")); len(got) != len(commands)+1 { // exit is another name of quit
+		if got := suggestionTexts(larry.Complete(t.Context(), "")); len(got) != len(commands)+1 { // +1 for "exit", an alias of "quit"
 			t.Errorf("an empty line can go on with %q", got)
 		}
 		for before, want := range map[string]string{
@@ -180,7 +180,7 @@ func TestCompleteFiles(t *testing.T) {
 		"source " + dir + "/o": dir + "/one.txt",
 		"source pipe/":         "", // opening a pipe would block
 		"source nowhere/":      "",
-		"source one.txt ":      "echo:source one.txt ", // source has only one argument
+		"source one.txt ":      "echo:source one.txt ", // "source" takes only one argument
 		"spaces ":              "echo:spaces ",
 	} {
 		if _, all := s.Complete(t.Context(), before); strings.Join(suggestionTexts(all), "|") != want {

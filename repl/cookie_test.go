@@ -14,7 +14,6 @@ import (
 
 var fingerprints = regexp.MustCompile(`[0-9a-f]{16}`)
 
-// The answers contain fingerprints of the cookie and never the cookie itself.
 func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")
@@ -62,7 +61,7 @@ func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 	})
 }
 
-// An invisible character in the file makes a different cookie, so the command writes a warning.
+// An invisible character in the file yields a different cookie. The commands must use it as is, but warn the user.
 func TestCookieWarnsOfInvisibleCharacters(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")

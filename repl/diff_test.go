@@ -17,8 +17,8 @@ var (
 	gaps         = regexp.MustCompile(` {2,}`)
 )
 
-// startPartitioned starts two nodes, and cuts the links between them. It returns at a full minute, after each node has
-// marked the other node as failed.
+// startPartitioned starts two nodes, parks ABC 123 and partitions them. It returns on a whole minute, once each has
+// marked the other as failed.
 func startPartitioned(l *testCluster) (larry, gary *terminal) {
 	larry, gary = l.start("larry"), l.start("gary")
 	larry.mustExec(`track_entry "ABC 123" 1`)

@@ -9,7 +9,7 @@ import (
 	"parking/node/event/news"
 )
 
-// A live page shows the commands of all terminals, with the beginning of a long answer.
+// Commands and their answers must be published for the live page, with long answers truncated.
 func TestTypedHasCommandsAndAnswers(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -40,7 +40,7 @@ func TestTypedHasCommandsAndAnswers(t *testing.T) {
 	})
 }
 
-// Live pages do not show the answer to ui, because it contains the key.
+// The answer to "ui" contains the live page's key, so it must not be published.
 func TestTypedHasNoKey(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")

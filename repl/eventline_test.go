@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A node renders a line for each change of another node, so the line must allocate only its own text.
+// Every remote change is rendered as a line, so rendering must allocate nothing but the string.
 func TestAllocationsOfPrintedLine(t *testing.T) {
 	e := node.Event{At: time.Now(), Kind: node.VehicleCame, Plate: "ABC 123", Gate: 1, Node: "gary"}
 	var line string

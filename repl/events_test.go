@@ -19,13 +19,11 @@ import (
 	"parking/node/event/news"
 )
 
-// passing returns an event about a vehicle.
 func passing(kind node.Kind, by string, i int) node.Event {
 	return node.Event{Kind: kind, Node: by, Plate: lot.Plate(fmt.Sprintf("P%d", i)), Gate: 1}
 }
 
-// A prompt shows a single vehicle after 100 ms. Vehicles that follow each other faster share a line, which appears
-// after at most a second.
+// A lone vehicle must appear after 100 ms. Bursts must be coalesced into summary lines, with a delay of at most a second.
 func TestManyVehiclesShareALine(t *testing.T) {
 	came := func(by string, n int) (all []node.Event) {
 		for i := range n {
@@ -35,7 +33,7 @@ func TestManyVehiclesShareALine(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		events []node.Event
-		pause  time.Duration // between two events
+		pause  time.Duration // between events
 		want   string
 	}{
 		"one":      {came("gary", 1), 0, "100ms > P0 came by gate 1               gary"},
@@ -79,13 +77,12 @@ func TestManyVehiclesShareALine(t *testing.T) {
 	}
 }
 
-// A slow reader misses events when its queue is full. Each time, the stream says how many, as a line or as a JSON
-// document.
+// Each time a slow reader's queue overflows, it must be told how many events it missed.
 func TestMissedEventsAreCounted(t *testing.T) {
 	const queueSize = 1 << 16
 	for name, form := range map[string]struct {
 		opt  Options
-		note string // the line about missed events, with their number in parentheses
+		note string // matches the notice and captures its count
 	}{
 		"lines":     {Options{}, `^\.\.\. (\d+) events not shown$`},
 		"documents": {Options{Events: AllEvents, Format: JSON}, `^{"type":"events_missed",.*"count":(\d+)}$`},
@@ -113,7 +110,7 @@ func TestMissedEventsAreCounted(t *testing.T) {
 					synctest.Wait()
 					isSlow, shown, missed = true, 0, nil
 					feed.Publish(node.Event{Kind: node.NodeJoined, Node: "gary"})
-					synctest.Wait() // the reader has taken the first event, and waits
+					synctest.Wait() // the reader is now blocked on the first event
 					for range queueSize + surplus {
 						feed.Publish(node.Event{Kind: node.NodeJoined, Node: "gary"})
 					}
@@ -133,7 +130,7 @@ func TestMissedEventsAreCounted(t *testing.T) {
 	}
 }
 
-// The JSON stream of a node also has what its own users do. docs/commands.md lists each type with its fields.
+// docs/commands.md must list every event type with its fields, and the JSON stream must include the node's own changes.
 func TestEventDocuments(t *testing.T) {
 	page, err := os.ReadFile("../docs/commands.md")
 	if err != nil {
@@ -174,7 +171,7 @@ func TestEventDocuments(t *testing.T) {
 				case e.At.IsZero():
 					t.Errorf(`event %s has no timestamp, want a nonzero time in "at"`, line)
 				}
-				if e.Type != "gates_started" { // the first node may still report its gates
+				if e.Type != "gates_started" { // larry may still be announcing its gates
 					got = append(got, strings.TrimSpace(e.Type+" "+e.Node+" "+e.Plate))
 				}
 			})
@@ -193,7 +190,7 @@ func TestWatchShowsEventsOfOtherNodes(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var lines []string
 		ended := make(chan error, 1)
-		time.Sleep(time.Second) // until the starting nodes report no more events
+		time.Sleep(time.Second) // let the startup events pass
 		forward := larry.Watch(ctx, larry.opt)
 		gary := l.start("gary")
 		larry.mustExec("track_entry MINE 1")
@@ -213,7 +210,8 @@ func TestWatchShowsEventsOfOtherNodes(t *testing.T) {
 	})
 }
 
-// A slow terminal delays neither the node nor its users. It gets the events late, and at the end an error.
+// A stalled terminal must not block the node. It must still get all its events later, followed by ErrGone if the node
+// has stopped.
 func TestWatchDoesNotWaitForSlowTerminals(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")

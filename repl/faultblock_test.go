@@ -35,7 +35,7 @@ func TestFaultsListsSidesOfClass(t *testing.T) {
 }
 
 func TestFaultsWithLongestNames(t *testing.T) {
-	const prefix = "parking-staging-eu-central-one-" // written as # below
+	const prefix = "parking-staging-eu-central-one-" // abbreviated to # below
 	details := regexp.MustCompile(` ON .*? BY #0`)
 	for _, c := range []struct {
 		name     string
@@ -68,7 +68,7 @@ func TestFaultsWithLongestNames(t *testing.T) {
 	}
 }
 
-// A Go program can give any links the description of a partition.
+// A Go program can label arbitrary links as a partition, so "faults" must not assume that the cuts form sides.
 func TestOneWayCutHasNoSides(t *testing.T) {
 	var f node.FaultState
 	f.Links = map[fault.Link]fault.Effect{{From: "a", To: "b"}: {Cut: true}}

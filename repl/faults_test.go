@@ -13,7 +13,6 @@ import (
 	"parking/node"
 )
 
-// An invalid command for a fault fails with one clear line, and changes nothing.
 func TestFaultCommandsRefuseInvalidArguments(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -169,8 +168,7 @@ func TestAnswersAndEventsOfFaultCommands(t *testing.T) {
 	})
 }
 
-// The answer, the event and the list of faults name all living nodes on each side, including nodes that the command
-// does not name.
+// The answer, the event and "faults" must all list the live nodes on each side, including any that the command left out.
 func TestPartitionNamesTheNodesOnAllSides(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")
@@ -208,8 +206,7 @@ func TestPartitionNamesTheNodesOnAllSides(t *testing.T) {
 	})
 }
 
-// The description of a fault has a limited length. For a large partition, it contains the number of nodes on each side.
-// After a partial heal, the command faults shows what is left of each fault.
+// After a partial heal, "faults" must show what remains of the fault.
 func TestFaultsAfterPartialHeal(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -226,7 +223,7 @@ func TestFaultsAfterPartialHeal(t *testing.T) {
 		} {
 			larry.mustExec(c.inject)
 			_, _, err := larry.exec("heal " + c.heal)
-			if err != nil && lot.CodeOf(err) != lot.Timeout { // nodes that are still cut apart do not see each other
+			if err != nil && lot.CodeOf(err) != lot.Timeout { // "heal" times out if a remaining cut keeps nodes apart
 				t.Errorf("heal %s: %v", c.heal, err)
 			}
 			if got := larry.mustExec("faults"); !strings.Contains(got, " "+c.want+"  ") {
@@ -237,7 +234,7 @@ func TestFaultsAfterPartialHeal(t *testing.T) {
 	})
 }
 
-// A partition names the groups that result from all active faults together.
+// "partition" must report the sides that result from all active faults combined.
 func TestSecondPartition(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -259,6 +256,7 @@ func TestSecondPartition(t *testing.T) {
 	})
 }
 
+// Fault descriptions are limited in length, so a long side must be abbreviated to one name and a count.
 func TestShortenSidesCountsTheNodesOfLongSides(t *testing.T) {
 	var many []string
 	for i := range 30 {
@@ -276,7 +274,7 @@ func TestShortenSidesCountsTheNodesOfLongSides(t *testing.T) {
 	}
 }
 
-// When a process stops, its shell takes over the terminal. A user at a prompt learns how to get the node's prompt back.
+// The shell takes the terminal back from a stopped process, so a user at a screen must be told about "fg".
 func TestPauseExplainsForeground(t *testing.T) {
 	for line, want := range map[string]string{
 		"pause gary":    "ok   gary's process is stopped, until \"resume gary\"; after the pause, type \"fg\" in gary's terminal if it shows the shell\n",

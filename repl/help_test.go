@@ -11,8 +11,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// help lists every command within the window's width, and the first screen has the commands to start with. The rest may
-// need the pager.
+// "help" must list every command within the window's width, with the introductory ones on the first screen. The rest
+// may need the pager.
 func TestHelpFitsAWindow(t *testing.T) {
 	const screenRows = 22 // a window of 24 rows, less the typed line and the next prompt
 	for _, width := range []int{60, 80, 200} {
@@ -55,7 +55,7 @@ func TestHelpFitsAWindow(t *testing.T) {
 	}
 }
 
-// docs/commands.md explains each command below the same heading as help.
+// docs/commands.md must group the commands under the same headings as "help".
 func TestDocsHaveGroupsOfHelp(t *testing.T) {
 	page, err := os.ReadFile("../docs/commands.md")
 	if err != nil {
@@ -73,7 +73,7 @@ func TestDocsHaveGroupsOfHelp(t *testing.T) {
 	}
 }
 
-// Whichever group gains commands, help lists them all and keeps its columns aligned and balanced.
+// Whichever group gains commands, "help" must list them all and keep its columns aligned and balanced.
 func TestHelpWithMoreCommands(t *testing.T) {
 	original := commands
 	t.Cleanup(func() { commands = original })

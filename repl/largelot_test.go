@@ -17,7 +17,7 @@ import (
 	"parking/repl/internal/lotfile"
 )
 
-// longestVehicle returns a vehicle without conflicts whose line in a saved lot is as long as possible.
+// longestVehicle returns a distinct vehicle for each i, whose line in a saved lot is as long as it can be without conflicts.
 func longestVehicle(i int) lot.Vehicle {
 	plate := []rune(strings.Repeat("🚗", lot.MaxPlate))
 	for at := 0; i > 0; at, i = at+1, i/64 {
@@ -29,7 +29,7 @@ func longestVehicle(i int) lot.Vehicle {
 
 var largestHead = lotfile.Lot{Format: lotfile.Format, Version: lotfile.Version, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
 
-// writtenSize returns the size of a saved lot with the given number of the longest vehicles.
+// writtenSize returns how many bytes are written when saving count of the longest vehicles under a size limit.
 func writtenSize(count, limit int) (size int, err error) {
 	out := new(bytes.Buffer)
 	err = largestHead.Write(out, func(yield func(lot.Vehicle) bool) {
@@ -47,7 +47,7 @@ func TestMillionLongestVehiclesFit(t *testing.T) {
 	}
 }
 
-// save accepts exactly the sizes that load accepts, and does not go through the rest of a lot that is too large.
+// "save" must enforce the same size limit as "load", to the byte, and give up soon after exceeding it.
 func TestSaveStopsAtLimit(t *testing.T) {
 	limit, _ := writtenSize(10, MaxSavedLotSize)
 	if _, err := writtenSize(10, limit); err != nil {
@@ -66,7 +66,7 @@ func TestLoadRefusesLargeFile(t *testing.T) {
 	if err := os.WriteFile(file, []byte(exampleLot), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(file, MaxSavedLotSize+1); err != nil { // a sparse file
+	if err := os.Truncate(file, MaxSavedLotSize+1); err != nil { // sparse, so it takes no disk space
 		t.Fatal(err)
 	}
 	want := fmt.Sprintf("%q is too large: a saved lot has at most 256 MiB; nothing was loaded", file)
@@ -75,7 +75,7 @@ func TestLoadRefusesLargeFile(t *testing.T) {
 	}
 }
 
-// The node finds the errors in a file, but the answer has the name that the user has typed.
+// The error must quote the file name that the user typed, even though the node does the parsing.
 func TestLoadNamesDamagedFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot.json")
 	if err := os.WriteFile(file, []byte(exampleLot[:200]), 0o600); err != nil {
@@ -90,7 +90,7 @@ func TestLoadNamesDamagedFile(t *testing.T) {
 	})
 }
 
-// A brokenLot is a session whose answer to read is the given text, followed by the given error.
+// A brokenLot is a Session that answers "read" by writing text and then returning err.
 type brokenLot struct {
 	Session
 	text string
@@ -105,14 +105,14 @@ func (s brokenLot) Exec(ctx context.Context, line CommandLine, opt Options, out,
 	return s.err
 }
 
-// save keeps the older file if the node ends anywhere in its answer, or if load would refuse the new file.
+// "save" must leave the old file intact if the node dies at any point in its answer, or if "load" would reject the new file.
 func TestSaveKeepsOlderFile(t *testing.T) {
 	var whole strings.Builder
 	_ = smallLot{}.Exec(t.Context(), Parse("read"), Options{}, &whole, nil)
 	gone := lot.Refuse(lot.Unknown, "larry ended before it answered")
 	cases := map[brokenLot]string{
 		{text: strings.Replace(whole.String(), "2026-", "2926-", 1)}: `"load" would refuse ABC 123, because it came in at 2926-`,
-		{text: strings.TrimSuffix(whole.String(), "]}")}:             "", // any error of encoding/json
+		{text: strings.TrimSuffix(whole.String(), "]}")}:             "", // whatever error encoding/json returns
 	}
 	for end := range whole.Len() + 1 {
 		cases[brokenLot{text: whole.String()[:end], err: gone}] = gone.Error()
@@ -134,7 +134,7 @@ func TestSaveKeepsOlderFile(t *testing.T) {
 	}
 }
 
-// A file of 18 MB comes back as it was.
+// An 18 MB lot must survive a round trip through "load" and "save".
 func TestLargeLotComesBack(t *testing.T) {
 	testkit.NeedsLong(t, "loads 100,000 vehicles")
 	vehicles := make([]lot.Vehicle, 100_000)

@@ -19,8 +19,8 @@ import (
 //go:embed internal/lotfile/testdata/example.json
 var exampleLot string
 
-// Two nodes load a lot at the same time. It comes back once, with its conflicts, and the other commands treat its
-// vehicles like any others.
+// Loading the same file on two nodes concurrently must restore each vehicle once, along with its conflicts under the
+// CRDT ledger. Other commands must then treat those vehicles like any others.
 func TestSaveAndLoad(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
@@ -31,7 +31,7 @@ func TestSaveAndLoad(t *testing.T) {
 				larry, harry := l.start("larry", config), l.start("harry", config)
 				larry.mustExec("await members 2")
 				file, letter := filepath.Join(dir, "lot.json"), filepath.Join(dir, "letter")
-				saved := strings.ReplaceAll(exampleLot, "2026-", "2000-") // virtual time begins in the year 2000
+				saved := strings.ReplaceAll(exampleLot, "2026-", "2000-") // virtual time starts in 2000
 				for path, text := range map[string]string{file: saved, letter: "Dear Harry"} {
 					if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 						t.Fatal(err)
@@ -92,7 +92,7 @@ func TestSaveAndLoad(t *testing.T) {
 	}
 }
 
-// A program can write the fields of a saved lot in another order. Then save replaces the file, and load reads it.
+// "save" and "load" must agree on what counts as a saved lot, even if another program has reordered its fields.
 func TestSaveReplacesWhatLoadReads(t *testing.T) {
 	fields := strings.Replace(exampleLot, `"format":"parking lot",`, "", 1)
 	file := filepath.Join(t.TempDir(), "lot.json")
@@ -116,8 +116,7 @@ func TestSaveReplacesWhatLoadReads(t *testing.T) {
 	}
 }
 
-// The lot has a vehicle whose plate was typed. A file has the same plate in another Unicode form, and load recognizes
-// it.
+// "load" must treat different Unicode forms of a plate as the same vehicle.
 func TestLoadNormalizesPlates(t *testing.T) {
 	dir := t.TempDir()
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -152,8 +151,8 @@ func TestLoadNormalizesPlates(t *testing.T) {
 	})
 }
 
-// The last of three nodes saves its own copy, and says that it may be old. A node without a lot leaves the old file as
-// it is.
+// A Raft node that has lost its majority must save its own copy and warn that it may be stale. A node with no lot yet
+// must refuse.
 func TestSaveWithoutMajority(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot.json")
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -177,7 +176,7 @@ func TestSaveWithoutMajority(t *testing.T) {
 		var document strings.Builder
 		both := &Shell{Session: larry.Engine, Name: "larry", Options: Options{Document: &document}, Out: io.Discard, Remarks: io.Discard}
 		if err := both.Exec(t.Context(), "save "+file); err != nil || document.String() != `{"ok":true,"stale":false,"age_seconds":0}`+"\n" {
-			t.Errorf("the JSON beside the text is %q, %v", document.String(), err) // without the answers to the commands that save runs
+			t.Errorf("the JSON beside the text is %q, %v", document.String(), err) // must omit the output of save's own queries
 		}
 		gary.crash()
 		harry.crash()

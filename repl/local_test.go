@@ -6,13 +6,12 @@ import (
 	"time"
 )
 
-// readLine returns the first line of an answer without the digest.
 func readLine(answer string) string {
 	first, _, _ := strings.Cut(answer, "\n")
 	return digest.ReplaceAllString(first, "digest X")
 }
 
-// The read command says which nodes have the same lot, which have another one, and which do not answer.
+// "read" must report which peers agree with this node, which differ and which don't answer.
 func TestReadComparesNodes(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary, harry := l.start("larry"), l.start("gary"), l.start("harry")
@@ -36,7 +35,7 @@ func TestReadComparesNodes(t *testing.T) {
 	})
 }
 
-// A change that is not about vehicles is still on its way. read must not suggest that the vehicles differ.
+// If only a setting is still in flight, "read" must not suggest that the vehicles differ.
 func TestReadTellsVehiclesFromOtherChanges(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, _ := l.start("larry"), l.start("gary")
@@ -49,7 +48,7 @@ func TestReadTellsVehiclesFromOtherChanges(t *testing.T) {
 	})
 }
 
-// Commands about this node's own state answer at once, even if the node is cut off and does not know it yet.
+// Commands that use local state must not hang on unreachable peers, even before the node notices that it's cut off.
 func TestLocalCommandsDoNotWait(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")

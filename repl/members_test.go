@@ -10,7 +10,7 @@ import (
 	"parking/node"
 )
 
-// Each start of a node makes the version vector longer. The text of status stays short, and its JSON stays whole.
+// The version vector grows with every node start. "status" must abbreviate it in text, but keep it complete in JSON.
 func TestStatusShortensLongVersion(t *testing.T) {
 	for _, c := range []struct {
 		nodes, starts int
@@ -34,7 +34,6 @@ func TestStatusShortensLongVersion(t *testing.T) {
 	}
 }
 
-// pausing is a Node that pauses and resumes other nodes at once.
 type pausing struct{ Node }
 
 func (pausing) Name() string { return "larry" }

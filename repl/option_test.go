@@ -8,7 +8,7 @@ import (
 	"parking/lot"
 )
 
-// No command uses an unknown option as a plate, a node or a file.
+// No command may mistake an unknown option for a plate, node or file name.
 func TestCommandsRefuseUnknownOptions(t *testing.T) {
 	for _, c := range commands {
 		for _, option := range []string{"--all", "-x", "—all"} {

@@ -5,7 +5,6 @@ import (
 	"testing"
 )
 
-// A page gets the first lines of a very long answer.
 func TestLongAnswersAreShortened(t *testing.T) {
 	const line = "ABC 123  1  larry\n"
 	short, long := strings.Repeat(line, 10), strings.Repeat(line, maxPageAnswer/10)

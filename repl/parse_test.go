@@ -90,12 +90,12 @@ func TestParseRecordsWhereArgumentsBegin(t *testing.T) {
 	}
 }
 
-// hasOtherMeaning reports whether the character has a meaning for this parser that it does not have for shellquote.
+// hasOtherMeaning reports whether our parser might treat r differently from shellquote.
 func hasOtherMeaning(r rune) bool {
 	return r > unicode.MaxASCII || r != ' ' && r != '\t' && unicode.IsSpace(r)
 }
 
-// FuzzParse compares the parser with shellquote on lines that have the same meaning for both.
+// FuzzParse uses shellquote as an oracle for the syntax that the two parsers share.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{`a "b c" 'd e' f\ g`, `"`, `\`, `a # b`, "a\tb", `''`, `"\\"`, `a"b'c"d`} {
 		f.Add(seed)
@@ -120,7 +120,7 @@ func FuzzParse(f *testing.F) {
 		}
 		want, wantErr := shellquote.Split(line)
 		if wantErr == nil && len(want) > 0 && want[0] == "" {
-			return // an empty command
+			return // our parser rejects an empty command name
 		}
 		if (err == nil) != (wantErr == nil) {
 			t.Fatalf("%q: %v, want %v", line, err, wantErr)
@@ -135,13 +135,13 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// The parser must not copy the rest of the line for each letter.
+// The parser must not copy the rest of the line for each character.
 func TestLongWordAllocs(t *testing.T) {
 	line := "read " + strings.Repeat("x", 10_000)
 	testkit.CheckAllocs(t, 500, 1, func() { Parse(line) })
 }
 
-// A semicolon means the same, however many semicolons or blanks follow it.
+// A semicolon must be parsed the same way however many semicolons or spaces follow it.
 func TestParseFarBehindSemicolon(t *testing.T) {
 	word := "A" + strings.Repeat(";", 1000) + "B"
 	for line, want := range map[string]string{
@@ -156,7 +156,7 @@ func TestParseFarBehindSemicolon(t *testing.T) {
 	}
 }
 
-// These lines make the parser look ahead at each character or word.
+// These lines force a lookahead at every character or word.
 func BenchmarkParseLongestLine(b *testing.B) {
 	for name, part := range map[string]string{"letters": "x", "words": "x ", "semicolons": ";", "spaced": "; ", "statements": "x; "} {
 		line := "read " + strings.Repeat(part, (maxLine-len("read x"))/len(part)) + "x"

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// The parser accepts lines that people copied from web pages, documents, chats and programs in other languages.
+// The parser must accept lines pasted from web pages, documents, chats and other programming languages.
 func TestParseAcceptsPastedLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"track_entry\u00a0\"ABC 123\"\u202f1":   "track_entry|ABC 123|1",
@@ -71,7 +71,7 @@ func TestParseAcceptsPastedLines(t *testing.T) {
 	}
 }
 
-// The parser reads each suggestion as exactly the word that the suggestion stands for.
+// A completion must be quoted so that it parses back to exactly the intended word.
 func TestParseReadsSuggestions(t *testing.T) {
 	for _, word := range []string{"ABC", "ABC 123", "", "A,", "A,B", "A;", "A;B", "“A”", "’99", "O’BRIEN", "—limit", "3s", "#1", "--all", `a"b`, `a\b`, "it's", "A\u00a0B", "(A)", "京"} {
 		text, ok := candidate{word: word}.quotedText(0)
@@ -92,7 +92,7 @@ func TestParseReadsSuggestions(t *testing.T) {
 	}
 }
 
-// Commands find a plate in any Unicode form, even if a program has recorded the plate in another form.
+// Commands must find a plate however it's typed, even if a Go program stored it in another Unicode form.
 func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -109,7 +109,7 @@ func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 			}
 		}
 		larry.mustExec("track_exit \"\u00dc 1\"")
-		larry.mustExec("larry> why \"U\u0308 1\"") // live pages send a pasted prompt to the node
+		larry.mustExec("larry> why \"U\u0308 1\"") // live pages may pass a pasted prompt on to the node
 		larry.mustExec("track_entry \"U\u0308 1\" 1")
 		larry.mustExec("gate 1 exit \"\u00dc 1\"")
 	})
@@ -141,7 +141,7 @@ func TestExecIgnoresAPastedPrompt(t *testing.T) {
 	}
 }
 
-// Run reads the encodings and line ends that common editors write.
+// Run must accept the encodings and line endings that common editors produce.
 func TestRunReadsAllCommonTextFiles(t *testing.T) {
 	const text = "read \u00dc\nspaces\ngates"
 	wide := func(order binary.AppendByteOrder) string {
@@ -160,7 +160,7 @@ func TestRunReadsAllCommonTextFiles(t *testing.T) {
 	} {
 		for _, r := range []io.Reader{
 			strings.NewReader(file),
-			iotest.OneByteReader(strings.NewReader(file)), // returns one byte per call, as a slow pipe can
+			iotest.OneByteReader(strings.NewReader(file)), // like a slow pipe
 			iotest.DataErrReader(strings.NewReader(file)),
 		} {
 			s := newTestShell(Options{})
@@ -175,7 +175,7 @@ func TestRunReadsAllCommonTextFiles(t *testing.T) {
 	}
 }
 
-// Run refuses a command in another encoding before the node gets it. A comment may have any encoding.
+// A command that isn't valid UTF-8 must be rejected before it reaches the node. Comments may use any encoding.
 func TestRunRefusesOtherEncodings(t *testing.T) {
 	const codePage, noMark = "a letter here is not in UTF-8", "this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark"
 	for file, want := range map[string]string{

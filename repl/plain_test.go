@@ -17,7 +17,8 @@ func TestPlainMakesOneLine(t *testing.T) {
 	checkEqual(t, "the text", Plain(errors.New("it said:\n  one\ntwo\x1b[2J")), "it said: one; two?[2J")
 }
 
-// An error passes Plain at the node, again in a LineError, and again at the terminal.
+// Plain must leave ordinary text alone, because an error goes through it three times: on the node, in a LineError and
+// at the terminal.
 func TestPlainKeepsPrintableText(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -33,12 +34,12 @@ func TestPlainKeepsPrintableText(t *testing.T) {
 	}
 }
 
-// Any error may reach people. So if one begins with the name of a package, Plain must know it.
+// Any error may reach a user, so Plain must know every message in the source that starts with a package name.
 func TestPackageNamesReachNobody(t *testing.T) {
-	exceptions := regexp.MustCompile(`^(history: |` + // a noun, as in "larry keeps no history: CAUSE"
-		`session: Config|lot: $|prompt: |repl: quit|repl: the node is to die)`) // only programs see these
+	exceptions := regexp.MustCompile(`^(history: |` + // the noun, as in "larry keeps no history: CAUSE"
+		`session: Config|lot: $|prompt: |repl: quit|repl: the node is to die)`) // never shown to users
 	begin := regexp.MustCompile("(?:errors\\.New\\(|Errorf\\(|Usagef\\(|Refuse\\([\\w.]+,|Error\\(\\) string \\{\\s*return)\\s*[\"`](\\w+: [^\"`]*)")
-	packages, texts := make(map[string]bool), make(map[string]string) // texts has the file of each error
+	packages, texts := make(map[string]bool), make(map[string]string) // texts maps each message to its file
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err

@@ -12,10 +12,10 @@ import (
 	"parking/node"
 )
 
-// heapMeter is a writer that discards the bytes and measures the heap every 512 KiB.
+// heapMeter is a writer that discards its input and samples the heap size every 512 KiB.
 type heapMeter struct {
-	written int    // bytes since the last measurement
-	most    uint64 // size of the largest heap
+	written int    // bytes since the last sample
+	most    uint64 // peak heap size
 }
 
 func (h *heapMeter) Write(b []byte) (int, error) {
@@ -33,8 +33,8 @@ func heapSize() uint64 {
 	return m.HeapAlloc
 }
 
-// The read command writes its answer row by row, so that its memory does not grow with the number of vehicles. This
-// test does not run in parallel with others, because all tests share the heap.
+// "read" must stream its answer rather than build it in memory. The test measures the whole heap, so it can't run in
+// parallel.
 func TestReadHoldsOneRowAtATime(t *testing.T) {
 	withLoneCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -59,7 +59,7 @@ func TestReadHoldsOneRowAtATime(t *testing.T) {
 			}
 		}
 
-		// The JSON that the read command writes row by row must be the same as the JSON of the whole answer.
+		// The streamed JSON must be identical to encoding the whole answer in one go.
 		for _, args := range [][]string{nil, {"--limit", "0"}, {"P1*", "--limit", "2000"}, {"P39999"}, {"NOPE"}} {
 			which, err := parseVehicleFilter(args)
 			if err != nil {

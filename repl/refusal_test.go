@@ -12,7 +12,7 @@ import (
 	"parking/node"
 )
 
-// An error says what was wrong and what would be right. A command that fails changes nothing.
+// Errors must explain the problem and, where possible, the remedy. A failed command must change nothing.
 func TestErrorsExplainWhatToDo(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -88,7 +88,7 @@ func TestErrorsExplainWhatToDo(t *testing.T) {
 	})
 }
 
-// If the lot is full, a gate refuses a vehicle, and track_entry records it with a warning.
+// When the lot is full, a gate must refuse a vehicle, but "track_entry" must record it with a warning.
 func TestFullLot(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry", func(c *node.Config) { c.Spaces.Value = 2 })
@@ -135,7 +135,7 @@ func TestNodesWithoutFaultsRefuseThem(t *testing.T) {
 		for _, line := range []string{"partition larry", "isolate gary", "link larry<>gary drop 5%", "clock larry +5m"} {
 			gary.mustFail(line, lot.Refused, "larry was started with --no-faults")
 		}
-		for _, a := range []*terminal{larry, gary} { // the faults command changes nothing, so the nodes accept it
+		for _, a := range []*terminal{larry, gary} { // "faults" is read-only, so it's still allowed
 			checkEqual(t, "faults", a.mustExec("faults"), "ok   there are no active faults\n")
 		}
 		checkEqual(t, "heal", gary.mustExec("heal"), "ok   there was nothing to heal\n")

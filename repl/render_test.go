@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// luminance returns the relative luminance of a colour as WCAG 2 defines it. The colours 16 to 231 form a cube of red,
-// green and blue, and the colours 232 to 255 are greys.
+// luminance returns the WCAG 2 relative luminance of a colour in the 256-colour palette, where 16 to 231 form an RGB
+// cube and 232 to 255 are greys.
 func luminance(c Color) float64 {
 	linear := func(v int) float64 {
 		s := float64(v) / 255

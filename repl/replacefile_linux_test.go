@@ -17,8 +17,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Inject fails unless the call was made, so this also proves that the directory is synced. The backup is made beside the
-// link and the new file beside its target, and each directory needs a sync of its own.
+// A save must sync both directories, the link's for the backup and the target's for the new file, but succeed even if
+// it can't. Inject fails the test if the call is never made, which proves that the sync is attempted.
 func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	for name, fault := range map[string]fulldisk.Fault{
 		"sync of the file's directory":   {Calls: []string{"fsync"}, Error: "EINVAL", When: "1+", Files: []string{"real"}},
@@ -44,7 +44,8 @@ func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	}
 }
 
-// A container's root directory is often read-only, and then the save fails before it gets to the rename.
+// A bind-mounted file can't be replaced, and the error must say what to do instead. That goes for a read-only directory
+// too, as is common in containers, where the save fails before the rename.
 func TestSaveToMountedFile(t *testing.T) {
 	for name, isReadOnly := range map[string]bool{"writable directory": false, "read-only directory": true} {
 		t.Run(name, func(t *testing.T) {
@@ -71,7 +72,8 @@ func TestSaveToMountedFile(t *testing.T) {
 	}
 }
 
-// /dev/stdout is a link to /proc/self/fd/1, which leads to the file that the shell has opened.
+// Saving to a redirected /dev/stdout must replace the file that the shell opened. The test imitates its link to
+// /proc/self/fd/1.
 func TestReplaceRedirectedOutput(t *testing.T) {
 	dir := t.TempDir()
 	out, err := os.Create(filepath.Join(dir, "out"))
@@ -95,7 +97,7 @@ func TestReplaceRedirectedOutput(t *testing.T) {
 	}
 }
 
-// aclWithReader encodes a list that lets one named user read a file, but not its group. The file's mode is still 0640.
+// aclWithReader encodes a POSIX ACL that lets uid read a file, but not the file's group. The mode still reads 0640.
 func aclWithReader(uid int) []byte {
 	const version, noID = 2, 1<<32 - 1
 	const owner, user, group, mask, others = 0x01, 0x02, 0x04, 0x10, 0x20
@@ -107,7 +109,8 @@ func aclWithReader(uid int) []byte {
 	return acl
 }
 
-// With the mode alone, the first file would open to its group, and the second to the reader that its directory names.
+// A save must preserve the file's ACL, or its absence. Copying only the mode would expose the first file to its group,
+// and the second to the user in the directory's default ACL.
 func TestSaveKeepsAccessControlList(t *testing.T) {
 	const fileACL, defaultACL = "system.posix_acl_access", "system.posix_acl_default"
 	acl := aclWithReader(os.Getuid())

@@ -28,7 +28,8 @@ func checkContent(t *testing.T, path, want string) {
 	}
 }
 
-// Other users may be able to read $TMPDIR, even if the target's directory is private.
+// The temporary file must stay out of $TMPDIR, which other users may be able to read even if the target's directory is
+// private.
 func TestTemporaryFileIsBesideTarget(t *testing.T) {
 	dir, temp := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", temp)
@@ -80,7 +81,7 @@ func TestSaveKeepsOwnerGroupAndMode(t *testing.T) {
 
 func TestReplaceFileFollowsLinks(t *testing.T) {
 	for name, c := range map[string]struct {
-		links      map[string]string // in a directory that also has a/b/ and a/old
+		links      map[string]string // symlinks to create, alongside a/b/ and a/old
 		path, want string
 	}{
 		"existing target":          {map[string]string{"link": "a/old"}, "link", "a/old"},
@@ -112,7 +113,8 @@ func TestReplaceFileFollowsLinks(t *testing.T) {
 	}
 }
 
-// A failed save normally removes its backup, but a rename can take effect and still report an error.
+// A failed save normally removes its backup, but must keep it if the file was replaced: a rename can take effect and
+// still report an error.
 func TestBackupOutlivesReplacedFile(t *testing.T) {
 	dir := t.TempDir()
 	writeFiles(t, dir, map[string]string{"lot": "old"})

@@ -11,9 +11,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// TestEveryEntrance in cmd/parking has the table of all entrances. It needs processes, and the build tag long.
+// TestEveryEntrance, in cmd/parking, covers prefixes for every way of entering a command. It starts processes and needs
+// the long tag.
 
-// A node parses the text of a routed line again. It must find the same command, and no second prefix.
+// The node reparses a routed line's text, so that must yield the same command and arguments, and no second prefix.
 func TestRoutedTextMeansTheSame(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -31,7 +32,7 @@ func TestRoutedTextMeansTheSame(t *testing.T) {
 	}
 }
 
-// The prefix of watch or source also counts for the lines that they run.
+// A prefix on "watch" or "source" must also apply to the lines they run, or "gary> watch quit" would stop larry.
 func TestWrappedLineEndsNoOtherNode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "commands")
 	for _, command := range []string{"quit", "kill-node", `kill-node ""`} {

@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// save runs the command save at a terminal of the node.
+// save runs "save" through a Shell, and returns the answer and remarks together.
 func (a *terminal) save(path string) (string, error) {
 	out := new(strings.Builder)
 	s := &Shell{Session: a.Engine, Name: a.node.Name(), Options: a.opt, Out: out, Remarks: out}
@@ -37,7 +37,7 @@ func (a *terminal) mustKeepBackup(path string) {
 	}
 }
 
-// A node that has restarted behind a cut saves to a new file, but drops no saved vehicle until it has the lot again.
+// A node that restarts behind a cut may save to a new file, but must not overwrite saved vehicles until it has caught up.
 func TestSaveWhileCutOff(t *testing.T) {
 	dir := t.TempDir()
 	backup := filepath.Join(dir, "lot.json")
@@ -64,7 +64,8 @@ func TestSaveWhileCutOff(t *testing.T) {
 	})
 }
 
-// A node whose --join is silent may be the last of its cluster, so only an unused copy is refused.
+// A node whose --join address doesn't answer may be its cluster's last survivor, so "save" must trust its copy unless
+// it has never been used.
 func TestSaveWhileJoinIsSilent(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "lot.json")
 	withCluster(t, func(_ *testing.T, l *testCluster) {

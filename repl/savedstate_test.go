@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Only the vehicles and settings decide whether a lot counts as saved.
+// IsSaved must depend only on the vehicles and settings, not on where the gates run.
 func TestLotStaysSaved(t *testing.T) {
 	dir := t.TempDir()
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -40,7 +40,8 @@ func TestLotStaysSaved(t *testing.T) {
 	})
 }
 
-// The lot can change while a terminal is writing the file. Terminals before 0.5.0 send only the final report.
+// A change made while a terminal writes the file must leave the lot unsaved, unless it only moves a gate. Terminals
+// older than 0.5.0 send only the final report.
 func TestChangeDuringSave(t *testing.T) {
 	for name, c := range map[string]struct {
 		beforeRead, afterRead string

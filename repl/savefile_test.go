@@ -19,7 +19,7 @@ import (
 	"parking/repl/internal/lotfile"
 )
 
-// A smallLot is a session whose node has one vehicle.
+// A smallLot is a fake Session whose lot holds one vehicle, ABC 123.
 type smallLot struct{ Session }
 
 func (smallLot) Exec(_ context.Context, line CommandLine, _ Options, out, _ io.Writer) error {
@@ -31,7 +31,7 @@ func (smallLot) Exec(_ context.Context, line CommandLine, _ Options, out, _ io.W
 	return err
 }
 
-// If the disk is full, save reports that, and keeps the older file.
+// On a full disk, "save" must fail and leave the old file intact.
 func TestSaveOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lot.json", func(path string) error {
 		s := newTestShell(Options{})
@@ -44,8 +44,8 @@ func TestSaveOnFullDisk(t *testing.T) {
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
 }
 
-// Only the user can read a new file, because it has plates. An older file keeps its permissions, and a link stays a
-// link.
+// A new file must be private, because it contains plates. An existing file must keep its mode, and a symlink must not
+// be replaced.
 func TestSaveKeepsPermissionsAndLinks(t *testing.T) {
 	dir := t.TempDir()
 	file, shared, link := filepath.Join(dir, "lot.json"), filepath.Join(dir, "shared.json"), filepath.Join(dir, "link.json")
@@ -77,11 +77,11 @@ func TestSaveKeepsPermissionsAndLinks(t *testing.T) {
 	}
 }
 
-// A changingLot is a session whose lot the test changes. Each command can fail.
+// A changingLot is a fake Session whose plates and errors the test sets between saves.
 type changingLot struct {
 	Session
 	plates []string
-	errs   map[string]error // by command
+	errs   map[string]error // keyed by command line
 }
 
 func (s *changingLot) Exec(_ context.Context, line CommandLine, opt Options, out, _ io.Writer) error {
@@ -101,8 +101,8 @@ func (s *changingLot) Exec(_ context.Context, line CommandLine, opt Options, out
 	return writeJSON(out, object{{"node", "larry"}, {"ledger", "raft"}, {"digest", fmt.Sprint(s.plates)}, {"age_seconds", 61}, {"spaces", object{{"total", 33}}}, {"vehicles", vehicles}})
 }
 
-// However often a user saves the lot, the file has the latest state, and only backups appear beside it. If a command
-// fails, the older file stays as it was.
+// After each save, the file must hold the latest lot, with nothing beside it but backups. A failed save must leave it
+// unchanged.
 func TestSaveAgainAndAgain(t *testing.T) {
 	dir := t.TempDir()
 	session := &changingLot{errs: make(map[string]error)}
@@ -110,19 +110,19 @@ func TestSaveAgainAndAgain(t *testing.T) {
 	s.Session, s.SaveDir = session, dir
 	s.Expand = func(path string) (string, error) { return strings.Replace(path, "~", "home", 1), nil }
 	noMajority := lot.Refuse(lot.Unreachable, "no majority")
-	want := []string(nil) // the saved plates
+	want := []string(nil) // plates expected in the file
 	backups := 0
 	for i, c := range []struct {
 		plates string
 		errs   map[string]error
-		answer string // empty: save fails
+		answer string // empty if the save must fail
 	}{
 		{"A", nil, "ok   1 vehicle saved in ~lot\n"},
 		{"A B", nil, "ok   2 vehicles saved in ~lot\n"},
 		{"C", map[string]error{"gates": noMajority}, ""},
 		{"C", map[string]error{"read": lot.Refuse(lot.Refused, "no")}, ""},
 		{"C", map[string]error{"read": noMajority, "read --stale": noMajority}, ""},
-		{"", map[string]error{"read": noMajority}, ""}, // the node may have no lot yet
+		{"", map[string]error{"read": noMajority}, ""}, // an empty stale copy may mean that the node has no lot yet
 		{"C", map[string]error{"read": noMajority}, "ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; larry has no majority, so other nodes may have later changes\n"},
 		{"C", map[string]error{"read": lot.Refuse(lot.Unreachable, consensus.TwoLots+"; gary keeps the older one")},
 			"ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; there are two lots, and the file has only the vehicles of this one\n"},

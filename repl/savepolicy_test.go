@@ -28,7 +28,7 @@ func checkFileNames(t *testing.T, dir, when string, want ...string) {
 	}
 }
 
-// startThree starts larry, gary and harry, and parks a vehicle that keeps all their saved lots related.
+// startThree starts larry, gary and harry, and parks a vehicle so that all the lots they save share an entry.
 func (l *testCluster) startThree(ledger string) (larry, gary, harry *terminal) {
 	config := func(c *node.Config) { c.Ledger = ledger }
 	larry, gary, harry = l.start("larry", config), l.start("gary", config), l.start("harry", config)
@@ -38,8 +38,8 @@ func (l *testCluster) startThree(ledger string) (larry, gary, harry *terminal) {
 	return larry, gary, harry
 }
 
-// The lagging node has no reason to doubt its copy, and shares an entry with the file. A missed exit counts too, because
-// loading the older lot would bring the vehicle back.
+// A lagging node must back up a newer file before replacing it, even though it has no reason to doubt its copy and
+// shares an entry with the file. A missed exit counts too, because loading the older lot would bring the vehicle back.
 func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		for _, missed := range []string{"track_entry NEW 1", "track_exit LEAVES", "set spaces 7"} {
@@ -74,8 +74,8 @@ func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	}
 }
 
-// Each save finds a file with a change that is still on its way. The delay is short enough that a pull can repair a lost
-// push within catchUpTimeout.
+// Each save finds a file with a change that is still in flight, and must wait for it rather than make a backup. The
+// delay is short enough for a pull to repair a lost push within catchUpTimeout.
 func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
@@ -98,7 +98,8 @@ func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	}
 }
 
-// Every cluster that loads the same vehicles gives them the same made-up authors, which must not make it the same lot.
+// Clusters that load the same vehicles give them the same synthetic authors. "save" must not conclude that it's the
+// same lot and wait for missed changes.
 func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "lot")
@@ -145,7 +146,8 @@ func (s *lateLot) Exec(ctx context.Context, line CommandLine, opt Options, out, 
 	return err
 }
 
-// Only a linearizable read is sure to include the change. Otherwise it may have arrived just after the snapshot.
+// Only a linearizable read is sure to include a change that arrives during "read". Under the CRDT ledger it may have
+// just missed the snapshot, so the old file must be backed up.
 func TestChangeThatArrivesDuringSave(t *testing.T) {
 	old := strings.Replace(fileWith(sharedVehicle), `"spaces"`, `"seen":{"larry/01":2},"spaces"`, 1)
 	for ledger, want := range map[string][]string{"crdt": {"lot", "lot.bak"}, "raft": {"lot"}} {
@@ -199,7 +201,7 @@ func TestSaveKeepsFileThatWasSavedMeanwhile(t *testing.T) {
 				t.Errorf("saving on the lagging node: got %v, want success", err)
 			}
 		})
-		synctest.Wait() // until harry's read waits for a majority
+		synctest.Wait() // until harry's read blocks waiting for a majority
 		larry.mustSave(file, "2 vehicles saved in "+file)
 		newer := readFiles(t, dir)["lot"]
 
@@ -232,7 +234,8 @@ func TestInterruptedWaitKeepsFile(t *testing.T) {
 	})
 }
 
-// A lagging node is polled dozens of times, which would push the user's own commands off a live page.
+// "save" polls a lagging node dozens of times. Those queries must not be published, or they would push the user's
+// commands off the live page.
 func TestLivePagesHideVersionQueries(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot")
 	withCluster(t, func(t *testing.T, l *testCluster) {

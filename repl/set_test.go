@@ -8,15 +8,15 @@ import (
 	"parking/node"
 )
 
-// If set ack answers ok without a warning, the next change works. Otherwise the user learns at once why it cannot.
+// If "set ack" succeeds without a warning, the next write must work. Otherwise the user must be told right away.
 func TestAckThatIsAcceptedWorks(t *testing.T) {
 	hasCode := func(err error, code lot.Code) bool {
 		return err == nil && code == "" || err != nil && lot.CodeOf(err) == code
 	}
 	for _, c := range []struct {
 		ledger, line, says string
-		code               lot.Code // of set ack
-		next               lot.Code // of the next change
+		code               lot.Code // expected from "set ack"
+		next               lot.Code // expected from the next write
 	}{
 		{node.Ledger, "set ack 1", "ok   writes from this terminal wait for 1 other node", "", ""},
 		{node.Ledger, "set ack 2", "warning: larry sees 1 other node, so writes answer unknown until it sees 2", "", lot.Unknown},

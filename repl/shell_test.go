@@ -16,11 +16,11 @@ import (
 	"parking/lot"
 )
 
-// echo is a session that answers with the line itself. It fails the line "gates", and blocks at "members" until ctx
-// is cancelled.
+// echo is a fake Session that records each line and echoes it back, except that "gates" fails, "members" blocks until
+// ctx is done, "kill-node" returns ErrDie and "status" prints three lines.
 type echo struct {
 	lines []string
-	opt   Options // the options of the latest line
+	opt   Options // passed with the last line
 }
 
 func (e *echo) Exec(ctx context.Context, typed CommandLine, opt Options, out, remarks io.Writer) error {
@@ -53,7 +53,7 @@ func (e *echo) Complete(_ context.Context, before string) []Suggestion {
 	return []Suggestion{{Text: "echo:" + before}}
 }
 
-// testShell is a shell with an echo as its session. It keeps the output.
+// testShell is a Shell on an echo session that captures its output.
 type testShell struct {
 	Shell
 	echo         echo
@@ -172,7 +172,6 @@ func TestSource(t *testing.T) {
 	}
 }
 
-// expandHome returns a function for Shell.Expand that replaces ~ by dir.
 func expandHome(dir string) func(string) (string, error) {
 	return func(path string) (string, error) {
 		if rest, ok := strings.CutPrefix(path, "~/"); ok {
@@ -234,7 +233,7 @@ func TestAnswersOfTerminalCommands(t *testing.T) {
 	if fmt.Sprint(shows) != "[false true false true false true]" {
 		t.Errorf("events were switched %v", shows)
 	}
-	s := newTestShell(Options{Format: JSON}) // without events and history
+	s := newTestShell(Options{Format: JSON}) // Events and History are nil
 	for _, line := range []string{"events off", "history"} {
 		if err := s.Exec(t.Context(), line); err != nil {
 			t.Errorf("Exec(%q) on a shell without Events or History: unexpected error: %v", line, err)
@@ -297,7 +296,7 @@ func TestWatchCommand(t *testing.T) {
 	})
 }
 
-// The command "set ack" changes only the terminal on which it runs.
+// "set ack" must be handled by the terminal, which then sends the value with each later command.
 func TestSetAck(t *testing.T) {
 	s := newTestShell(Options{Format: Table})
 	run := func(line string) error { return s.Exec(t.Context(), line) }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// WithTimeLimit cancels its context after the limit, with a cause that names the slow operation. If the caller
-// cancels the context earlier, the cause does not mention the limit.
+// When the limit expires, the context's cause must name the slow operation. If the caller cancels first, it must remain
+// context.Canceled.
 func TestTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := WithTimeLimit(t.Context(), "a step", time.Second)

@@ -17,7 +17,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// lasted matches durations that differ between runs of a test.
+// lasted matches durations, which vary from run to run.
 var lasted = regexp.MustCompile(`\b[\d.]+ s\b`)
 
 func maskTimes(s string) string { return lasted.ReplaceAllString(s, "N s") }
@@ -27,7 +27,6 @@ func withHistory(t *testing.T) func(*node.Config) {
 	return func(c *node.Config) { c.History = archive }
 }
 
-// verdictJSON has the fields of the document that the tests read.
 type verdictJSON struct {
 	OK            bool
 	Code, Outcome string
@@ -122,7 +121,7 @@ func TestVerdict(t *testing.T) {
 	})
 }
 
-// Without histories, the verdict says what the states show, and nothing about the past.
+// Without histories, the verdict must judge only the current state, and leave the other checks open.
 func TestVerdictWithoutHistories(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -143,7 +142,6 @@ func TestVerdictWithoutHistories(t *testing.T) {
 	})
 }
 
-// Only findings that the ledger allows have an explanation.
 func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	allowed, broken := []verdict.Finding{{Level: verdict.Allowed}}, []verdict.Finding{{Level: verdict.Broken}}
 	r := verdict.Report{Ledger: "crdt", Checks: []verdict.Check{
@@ -156,7 +154,7 @@ func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	}
 }
 
-// Both the text and the JSON answer report a broken promise only once.
+// A broken promise must be reported only once, in text and in JSON.
 func TestAnswersForABrokenPromise(t *testing.T) {
 	at := time.Date(2026, 1, 2, 12, 3, 1, 0, time.UTC)
 	r := verdict.Report{Ledger: "crdt", Outcome: verdict.Broken, Reached: []string{"gary"}, Checks: []verdict.Check{
@@ -188,7 +186,6 @@ func TestAnswersForABrokenPromise(t *testing.T) {
 	}
 }
 
-// The verdict command fails if living nodes have lost an acknowledged change.
 func TestVerdictFailsAfterALostChange(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		archive := forged{records.NewDir(t.TempDir(), "test"), t}
@@ -229,8 +226,8 @@ func TestVerdictFailsAfterALostChange(t *testing.T) {
 	})
 }
 
-// forged is an archive with the invented history of a dead node. In this history, two other nodes have a change
-// before the dead node acknowledges it.
+// forged is an archive holding a made-up history for a dead node, zed, which acknowledged a change after two other
+// nodes had received it.
 type forged struct {
 	*records.Dir
 	t *testing.T
@@ -252,7 +249,8 @@ func (f forged) Stored() ([]records.Stored, error) {
 	return []records.Stored{{Host: zed, Segments: l.Segments}}, nil
 }
 
-// A partitioned node runs its gates until it notices that it has lost the majority, so a pause isn't the only cause.
+// A partitioned node runs its gates until it notices that it has lost the majority, so the explanation must not blame
+// pauses alone.
 func TestRaftSplitReasonCoversPartitions(t *testing.T) {
 	split := verdict.Check{Name: "gates", Word: "split", Findings: []verdict.Finding{{Level: verdict.Allowed}}}
 

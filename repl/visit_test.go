@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 )
 
-// newVisitor returns a shell on larry that can reach gary. disconnected counts the closed connections to gary.
+// newVisitor returns a shell on larry that can connect to gary, and a count of how many such connections were closed.
 func newVisitor() (s *testShell, gary *echo, disconnected *int) {
 	s, gary, disconnected = newTestShell(Options{}), new(echo), new(int)
 	s.Name = "larry"
@@ -76,7 +76,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	}
 }
 
-// A file runs all its commands on one node, whatever prompts it has.
+// Prompts inside a sourced file must not redirect its commands to another node.
 func TestSourceStaysOnItsNode(t *testing.T) {
 	s, gary, _ := newVisitor()
 	path := filepath.Join(t.TempDir(), "commands")

@@ -12,7 +12,6 @@ import (
 	"parking/lot"
 )
 
-// A failingSession answers every command with the same error.
 type failingSession struct {
 	Session
 	err error

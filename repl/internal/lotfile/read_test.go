@@ -99,7 +99,8 @@ func TestTimesWithBlank(t *testing.T) {
 	}
 }
 
-// Editors indent a saved lot, and change its line ends and its quotes.
+// Errors must give the right line and reason even after an editor has reindented the file or changed its line endings
+// or quotes.
 func TestRefusedLotNamesLineAndReason(t *testing.T) {
 	const indented = `
 {
@@ -146,7 +147,8 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 	}
 }
 
-// encoding/json reports faults differently in each version of Go. The test plants them everywhere, so it knows their lines.
+// encoding/json reports syntax errors differently in each Go version. The test plants one at every position, so it
+// knows which line must be reported.
 func TestFaultAnywhereInLot(t *testing.T) {
 	isInText := false
 	for at, r := range exampleLot {
@@ -168,7 +170,7 @@ func TestFaultAnywhereInLot(t *testing.T) {
 			isInText = !isInText
 		}
 		if !strings.Contains(before, Format) {
-			continue // load would not recognize the file
+			continue // not yet recognizable as a saved lot
 		}
 		for text, want := range cases {
 			if _, err := Read("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
@@ -178,7 +180,7 @@ func TestFaultAnywhereInLot(t *testing.T) {
 	}
 }
 
-// If a file is not a saved lot, load says what the user can do with it.
+// Given some other kind of file, "load" must say so, and suggest what to do where it can.
 func TestLoadNamesOtherFiles(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"lot.json":     {"\r\n", `is empty; "load" reads only files that "save" has written`},
@@ -209,7 +211,7 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 	}
 }
 
-// save replaces only files that begin like a saved lot, even if the rest of the file is damaged.
+// "save" only replaces files that Recognize accepts, so a damaged lot must still be recognized by how it starts.
 func TestBeginningOfSavedLot(t *testing.T) {
 	for text, want := range map[string]bool{
 		exampleLot: true, exampleLot[:30]: true, `{"a":[1,{}],"format":"parking lot","version":9`: true, `{"format":"parking lot"`: true,

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Sample parses only the start of a large file but all of a small one, and both must tolerate any edit of "seen".
+// Sample parses only the start of a large file but all of a small one. Either way, it must tolerate any edit to "seen",
+// and so must Read.
 func TestVersionVectorIsOptional(t *testing.T) {
 	for name, c := range map[string]struct {
 		field string
@@ -35,7 +36,7 @@ func TestVersionVectorIsOptional(t *testing.T) {
 			}
 			for _, limit := range []int{1, 1000} {
 				got, _, err := Sample(path, limit)
-				maps.DeleteFunc(got, func(_ string, seq uint64) bool { return seq == 0 }) // the same as no entry
+				maps.DeleteFunc(got, func(_ string, seq uint64) bool { return seq == 0 }) // zero is the same as absent
 				if err != nil || !maps.Equal(got, c.want) {
 					t.Errorf("sampling %d vehicles of a lot with %#q: got the version %v, %v; want %v", limit, c.field, got, err, c.want)
 				}

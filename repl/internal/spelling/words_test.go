@@ -7,11 +7,11 @@ func TestNormalize(t *testing.T) {
 	for _, c := range []struct{ typed, known, want string }{
 		{composed, "", composed},
 		{decomposed, "", composed},
-		{composed, decomposed, decomposed}, // a program has recorded the decomposed form
+		{composed, decomposed, decomposed}, // a Go program stored the decomposed form
 		{decomposed, decomposed, decomposed},
 		{decomposed, composed, composed},
 		{"A\u00a0B\u00ad\u200b", "", "A B"},
-		{"M\xdc", "", "M\xdc"}, // ParsePlate refuses text that is not UTF-8
+		{"M\xdc", "", "M\xdc"}, // invalid UTF-8 is left for ParsePlate to reject
 	} {
 		if got := NormalizePlate(c.typed, func(s string) bool { return s == c.known }); got != c.want {
 			t.Errorf("%+q with %+q known: %+q, want %+q", c.typed, c.known, got, c.want)
