@@ -13,11 +13,11 @@ import (
 	"parking/repl/lab/session"
 )
 
-// fakeNodes is a cluster whose JSON answers a test dictates, so that it can make a race go the unlucky way every time.
+// fakeNodes is a cluster with scripted JSON answers, which lets a test force the unlucky outcome of a race.
 type fakeNodes struct {
 	running []string
 	sent    []string                    // commands so far, as "NODE> COMMAND"
-	answer  func(command string) string // "" means success
+	answer  func(command string) string // returns JSON, or "" for plain success
 }
 
 func (f *fakeNodes) Start(_ context.Context, names, _ []string) error {
@@ -76,7 +76,7 @@ const (
 	pauseListed = `{"faults":[{"what":"pause gary","links":[]}]}`
 )
 
-// A resumed node may handle the pushes that waited for it before it answers "read".
+// A correct solution must pass even if the resumed node handles its queued pushes before it answers "read".
 func TestStaleReadAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -96,7 +96,7 @@ func TestStaleReadAtPausedNode(t *testing.T) {
 	}
 }
 
-// A resumed node may also answer "read" before it handles those pushes.
+// A wrong solution must fail even if the resumed node answers "read" before it handles its queued pushes.
 func TestEntryWaitsAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -119,7 +119,8 @@ func TestEntryWaitsAtPausedNode(t *testing.T) {
 	}
 }
 
-// If the grader is slow, larry has lost its gates by the time that the second cut is confirmed.
+// A correct solution must pass even if the grader is so slow that larry has lost its gates before the second cut is
+// confirmed.
 func TestTakeoverRightAfterCut(t *testing.T) {
 	const firstCut, secondCut = "gary> link larry>gary cut", "gary> link larry>harry cut"
 	f := new(fakeNodes)

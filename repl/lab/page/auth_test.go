@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// Without the key, every path answers 401, and so does a request with a wrong key.
 func TestEveryPathNeedsTheKey(t *testing.T) {
 	p := newTestPage(t, nil)
 	p.fake.exec = nil // a command would panic
@@ -37,8 +36,7 @@ func port(t *testing.T, p *testPage) string {
 	return u.Port()
 }
 
-// A browser that opens the printed address gets the cookie, and goes on to an address without the key. This also works
-// if the user has followed a link on another site.
+// Opening the printed URL must set the cookie and redirect to a URL without the key, even via a link on another site.
 func TestAddressBecomesCookie(t *testing.T) {
 	p := newTestPage(t, nil)
 	path := strings.TrimPrefix(p.Address(), p.http.URL)
@@ -56,7 +54,7 @@ func TestAddressBecomesCookie(t *testing.T) {
 	}
 }
 
-// A browser keeps the keys of two nodes apart, although both run on the same host.
+// Cookies aren't scoped by port, so nodes on one host need different cookie names.
 func TestNodesOfOneHostHaveDifferentCookies(t *testing.T) {
 	larry, gary := newTestPage(t, nil), newTestPage(t, nil)
 	cookieOf := func(p *testPage) (name string) {
@@ -68,7 +66,7 @@ func TestNodesOfOneHostHaveDifferentCookies(t *testing.T) {
 	}
 }
 
-// Other sites cannot use the cookie that the browser has.
+// Other sites must not be able to use the browser's cookie, whether through CSRF or DNS rebinding.
 func TestOtherSitesAreRefused(t *testing.T) {
 	p := newTestPage(t, nil)
 	own := strings.TrimPrefix(p.http.URL, "http://")

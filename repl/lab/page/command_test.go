@@ -43,7 +43,7 @@ func TestCommand(t *testing.T) {
 		if err := json.Unmarshal([]byte(r.body), &got); err != nil {
 			t.Errorf("%.50s: %v in %s", c.body, err, r.body)
 		}
-		if c.want.Answer == "" { // any text
+		if c.want.Answer == "" { // accept any text
 			c.want.Answer = got.Answer
 		}
 		if r.status != c.status || got != c.want || got.Answer == "" {
@@ -52,7 +52,7 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// A command may take longer than the time limits of the HTTP server.
+// A command must be able to outlast the HTTP server's timeouts.
 func TestCommandThatWaits(t *testing.T) {
 	const limit = 20 * time.Millisecond
 	withTimeLimit(t, limit, func(t *testing.T, p *testPage) {
@@ -85,7 +85,6 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// The server takes a request of maxCommand bytes, and no longer one.
 func TestLongestCommand(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)

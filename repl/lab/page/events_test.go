@@ -15,13 +15,13 @@ import (
 	"parking/node/lab/watch"
 )
 
-// typed returns the events of larry after a user has typed a line there.
+// typed returns the events for a command typed at larry.
 func typed(line string) []*watch.Event {
 	ok := true
 	return []*watch.Event{{Kind: watch.KindCommand, At: watch.Millis(time.Now().UnixMilli()), Node: "larry", Line: line, OK: &ok}}
 }
 
-// await reads server-sent events until one contains the text, and returns its number.
+// await reads server-sent events until one contains text, and returns its ID.
 func await(t *testing.T, stream *bufio.Scanner, text string) (id string) {
 	t.Helper()
 	for stream.Scan() {
@@ -36,13 +36,13 @@ func await(t *testing.T, stream *bufio.Scanner, text string) (id string) {
 	return ""
 }
 
-// The stream outlasts the time limits of the HTTP server, and resumes after the last event that the browser had.
+// The event stream must outlast the HTTP server's timeouts, and resume after the last event that the browser saw.
 func TestStreamLasts(t *testing.T) {
 	const limit = 50 * time.Millisecond
 	withTimeLimit(t, limit, func(t *testing.T, p *testPage) {
 		stream := p.stream("")
 		id := await(t, stream, "snapshot")
-		for begin := time.Now(); time.Since(begin) < 4*limit; { // each event takes 150 ms, because the hub holds it back
+		for begin := time.Now(); time.Since(begin) < 4*limit; { // the hub delays each event by 150 ms
 			p.fake.events <- typed("first")
 			id = await(t, stream, "first")
 		}
@@ -57,17 +57,17 @@ func TestStreamLasts(t *testing.T) {
 	})
 }
 
-// A stream without events has heartbeats, so that the page notices if its connection is dead.
+// An idle stream must send heartbeats, so that the page can detect a dead connection.
 func TestHeartbeats(t *testing.T) {
 	withTimeLimit(t, time.Minute, func(t *testing.T, p *testPage) {
 		stream := p.stream("")
 		for range 3 {
-			await(t, stream, `{"kind":"heartbeat","at":9466848`) // virtual time begins with the year 2000
+			await(t, stream, `{"kind":"heartbeat","at":9466848`) // virtual time starts in 2000
 		}
 	})
 }
 
-// After StartSession, the server ends the streams of the former session, and refuses pages that show it.
+// StartSession must close the previous session's streams, and turn away pages that still show it.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -77,7 +77,7 @@ func TestSessions(t *testing.T) {
 	}
 	stream := p.stream("?session=" + former)
 	p.StartSession(p.fake)
-	for stream.Scan() { // ends with the stream
+	for stream.Scan() { // drain until the server closes it
 	}
 	if err := stream.Err(); err != nil {
 		t.Errorf("the stream of the former session ends with %v", err)
@@ -92,7 +92,7 @@ func TestSessions(t *testing.T) {
 	await(t, p.stream("?session="+now), "snapshot")
 }
 
-// Users can type HTML as a plate. No answer may let the browser interpret it.
+// Plates can contain HTML, which must be escaped in command responses and in events.
 func TestPlatesStayText(t *testing.T) {
 	t.Parallel()
 	const script = "<script>alert(1)</script>\ndata: x"
@@ -112,7 +112,7 @@ func TestPlatesStayText(t *testing.T) {
 	}
 }
 
-// As many pages as the limit allows can be open. The server refuses the next one, and says why.
+// The server must serve maxStreams pages concurrently, and tell the next one why it's refused.
 func TestManyPages(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -132,7 +132,7 @@ func TestManyPages(t *testing.T) {
 	}
 }
 
-// When pages close, as many others can open, however often that happens.
+// Closing a page must free its stream slot.
 func TestClosedPagesMakeRoom(t *testing.T) {
 	p := newTestPage(t, nil)
 	for round := range 3 {
@@ -155,7 +155,6 @@ func TestClosedPagesMakeRoom(t *testing.T) {
 	}
 }
 
-// A browser that does not read loses its connection.
 func TestSlowReaderIsCutOff(t *testing.T) {
 	p := newTestPage(t, nil)
 	p.writeTimeout = 100 * time.Millisecond
@@ -167,7 +166,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 	_ = conn.(*net.TCPConn).SetReadBuffer(1 << 16)
 	fmt.Fprintf(conn, "GET /ui/events HTTP/1.1\r\nHost: 127.0.0.1:1\r\nCookie: parking-1=%s\r\n\r\n", p.key)
 	await(t, bufio.NewScanner(conn), "snapshot")
-	// So many events do not fit into the buffers of the connection.
+	// Send enough to fill the socket buffers.
 	p.fake.events <- slices.Repeat(typed(strings.Repeat("x", 20_000)), 700)
 	for late := time.Now().Add(patience); len(p.streams) > 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(late) {

@@ -8,14 +8,12 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The modules of the live page pass their tests, which are in static/tests. You can also run these tests without Go, or
-// only some of them:
+// TestModules runs the live page's JavaScript tests. You can also run all or some of them without Go:
 //
 //	node --test repl/lab/page/static/tests/*.test.js
 //	node --test-name-pattern=wheel repl/lab/page/static/tests/page.test.js
 //
-// Some tests compare what the page shows with files beside them. After a change to the texts or to the diagram, this
-// command writes these files again. Then check the difference:
+// Some use golden files. After changing the page's text or diagram, regenerate those and review the diff:
 //
 //	UPDATE=1 node --test repl/lab/page/static/tests/*.test.js
 func TestModules(t *testing.T) {
@@ -28,7 +26,6 @@ func TestModules(t *testing.T) {
 	testkit.RunJavaScript(t, tests)
 }
 
-// The program contains the files of the page, but not their tests.
 func TestProgramContainsNoTests(t *testing.T) {
 	t.Parallel()
 	if _, err := fs.Stat(static, "static/page.js"); err != nil {

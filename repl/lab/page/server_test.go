@@ -17,10 +17,10 @@ import (
 	"parking/node/lab/watch"
 )
 
-// patience is the longest time that a test waits for a condition. It is long because the machine may be busy.
+// patience bounds each wait. It's generous because the machine may be busy.
 const patience = 30 * time.Second
 
-// fakeCluster is a cluster with the node larry, whose events the test sends.
+// fakeCluster has a single node, larry, which emits whatever the test sends on events.
 type fakeCluster struct {
 	hub    *watch.Hub
 	events chan []*watch.Event
@@ -39,7 +39,6 @@ func (c *fakeCluster) ExecOn(ctx context.Context, node, line string) (string, lo
 
 func (c *fakeCluster) Story(context.Context) (string, error) { return "start larry\n", c.story }
 
-// A testPage is a page whose HTTP server listens on a free port.
 type testPage struct {
 	*Server
 	fake *fakeCluster
@@ -47,7 +46,7 @@ type testPage struct {
 	t    *testing.T
 }
 
-// newTestPage starts a page. The function change, which may be nil, can change the HTTP server before it starts.
+// newTestPage serves a page on a free port. If change is non-nil, it can adjust the HTTP server before it starts.
 func newTestPage(t *testing.T, change func(*httptest.Server)) *testPage {
 	t.Helper()
 	c := &fakeCluster{events: make(chan []*watch.Event), exec: func(_ context.Context, line string) (string, lot.Code) { return line, "" }}
@@ -76,7 +75,7 @@ func newTestPage(t *testing.T, change func(*httptest.Server)) *testPage {
 	return p
 }
 
-// send passes on the events of the test. It is the function Events of the only source.
+// send implements [watch.Source.Events] by forwarding c.events.
 func (c *fakeCluster) send(ctx context.Context, receive func([]*watch.Event, time.Time) error) error {
 	for alive := time.Tick(time.Second); ; {
 		var events []*watch.Event
@@ -92,15 +91,14 @@ func (c *fakeCluster) send(ctx context.Context, receive func([]*watch.Event, tim
 	}
 }
 
-// A response is the complete answer to a request.
 type response struct {
 	status int
 	header http.Header
 	body   string
 }
 
-// request sends a request with the key. headers has names and values in turn. The header Host replaces the host of the
-// request, and an empty Cookie leaves the key out.
+// request sends an authenticated request. headers alternates names and values; "Host" overrides the host, and an empty
+// "Cookie" omits the key.
 func (p *testPage) request(method, path, body string, headers ...string) response {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
@@ -114,7 +112,7 @@ func (p *testPage) request(method, path, body string, headers ...string) respons
 	return response{r.StatusCode, r.Header, string(b)}
 }
 
-// stream opens the stream of events for up to one minute.
+// stream opens the event stream, which times out after a minute.
 func (p *testPage) stream(query string, headers ...string) *bufio.Scanner {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 2*patience)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A presenter notes the requests for the next step.
+// A presenter records calls to Next and SkipTo.
 type presenter struct {
 	*fakeCluster
 	asked []string

@@ -14,7 +14,7 @@ import (
 	"parking/node/lab/watch"
 )
 
-// A ticketTest calls the handler of a page without a network, so it can choose the address of the browser.
+// A ticketTest calls the page's handler directly, so that tests can choose the client's IP address.
 type ticketTest struct {
 	*testing.T
 	server *Server
@@ -24,7 +24,7 @@ func newTicketTest(t *testing.T, at string) ticketTest {
 	return ticketTest{t, New(nil, Info{}, netip.MustParseAddrPort(at), "SECRETKEY")}
 }
 
-// issue returns an address with a new ticket.
+// issue returns a URL with a new ticket.
 func (t ticketTest) issue() string {
 	t.Helper()
 	r, w := httptest.NewRequest("POST", "http://127.0.0.1:4000"+ticketPath, nil), httptest.NewRecorder()
@@ -37,8 +37,8 @@ func (t ticketTest) issue() string {
 	return reply.Address
 }
 
-// expect sends a request from an IP address, and checks the answer. Only an answer with the status 200 has a cookie,
-// and none has the key.
+// expect sends a request from the given IP address and checks the response. It must set a cookie exactly if the status
+// is 200, and never reveal the key.
 func (t ticketTest) expect(method, address, from string, status int, text string, headers ...string) {
 	t.Helper()
 	r, w := httptest.NewRequest(method, address, nil), httptest.NewRecorder()
@@ -69,7 +69,8 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 	})
 }
 
-// The second use of a ticket ends all that the first one has given. That was no key, and no way to get one.
+// Reusing a ticket must revoke the pass issued for it and close its streams. Until then, the pass must not reveal the
+// key or obtain more tickets.
 func TestSecondUseRevokesPass(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -137,7 +138,7 @@ func TestRefusedRequestLeavesTicket(t *testing.T) {
 	p.expect("GET", address, "::1", 200, "url=/ui/")
 }
 
-// If a page listens on one address, the browsers of its host connect from that address.
+// If the page listens only on a non-loopback address, local browsers connect from there, so their tickets must be accepted.
 func TestTicketOfPageWithoutLoopback(t *testing.T) {
 	p := newTicketTest(t, "10.0.0.5:4000")
 	address := p.issue()
@@ -175,7 +176,7 @@ func TestRequestTicket(t *testing.T) {
 	}
 	earlier := newTestPage(t, func(s *httptest.Server) {
 		mux := http.NewServeMux()
-		mux.Handle("GET /ui/", s.Config.Handler) // the only route of earlier versions that matches ticketPath
+		mux.Handle("GET /ui/", s.Config.Handler) // in older versions, ticketPath matched only this route
 		s.Config.Handler = mux
 	})
 	if address, err := RequestTicket(t.Context(), earlier.Address()); err == nil || !strings.Contains(err.Error(), "older version") {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// withTimeLimit calls f in virtual time, with a page whose HTTP server has this limit for reads and writes.
+// withTimeLimit calls f in virtual time, with a page whose server uses limit as its read and write timeout.
 func withTimeLimit(t *testing.T, limit time.Duration, f func(*testing.T, *testPage)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &pipeListener{conns: make(chan net.Conn)}
@@ -24,9 +24,9 @@ func withTimeLimit(t *testing.T, limit time.Duration, f func(*testing.T, *testPa
 	})
 }
 
-// A pipeListener accepts connections in memory, because virtual time stands still while a goroutine reads a socket.
+// A pipeListener accepts in-memory connections, because a goroutine blocked on a real socket stops virtual time.
 type pipeListener struct {
-	net.Listener // only lends its address
+	net.Listener // used only for its address
 	conns        chan net.Conn
 	closing      sync.Once
 }

@@ -10,7 +10,7 @@ import (
 
 const pageHead = "# Page\n\n```parking\nstart a\n```\n\n" // 6 lines
 
-// findLastCheck returns the number of the line with the last check or step of a page, or of the line that Parse refuses.
+// findLastCheck returns the line number of a page's last step or expectation, or of the line that Parse rejects.
 func findLastCheck(t *testing.T, page string) (number int, isRefused bool) {
 	t.Helper()
 	s, err := Parse("x.md", strings.NewReader(page))
@@ -30,12 +30,12 @@ func findLastCheck(t *testing.T, page string) (number int, isRefused bool) {
 	return number, false
 }
 
-// Each line that looks like a step or a check is played, or refused with its number.
+// Anything that looks like a step or an expectation must be played, or else rejected with its line number.
 func TestNoLineOfPageIsDropped(t *testing.T) {
 	const played, refused = false, true
 	for _, c := range []struct {
 		text      string
-		line      int // counted from the beginning of text
+		line      int // relative to text
 		isRefused bool
 	}{
 		{"<!--parking\na> read\n   7 taken -->\n", 3, played},
@@ -89,7 +89,7 @@ func TestNoLineOfPageIsDropped(t *testing.T) {
 	}
 }
 
-// A page may talk about sessions, show them as examples, and comment them out.
+// Sessions that a page only mentions, quotes or comments out must be ignored.
 func TestPageWithOtherText(t *testing.T) {
 	for _, text := range []string{
 		"<!-- parking is a teaching cluster -->\n", "<!-- Parking lots:\n   - one\n-->\n", "<!--parking-lot notes-->\n", "<!--parking-->\n",
@@ -103,7 +103,6 @@ func TestPageWithOtherText(t *testing.T) {
 	}
 }
 
-// A lesson plays the same lines as its page.
 func TestNoLineOfLessonIsDropped(t *testing.T) {
 	l, err := parseLesson("01.md", []byte(pageHead+"<!--parking a> read -->\n\n```Parking\na> gates\n```\n"))
 	if err != nil || l.Steps() != 3 {
@@ -115,7 +114,7 @@ func TestNoLineOfLessonIsDropped(t *testing.T) {
 	}
 }
 
-// A # in the quotes of a plate begins no comment, which would hide the rest of the expectation.
+// A # inside quotes must not start a comment, which would hide the rest of the expectation.
 func TestCommentSignInQuotes(t *testing.T) {
 	for expected, holds := range map[string]bool{`"A #1" 2 gary`: true, `"A #1" 2 larry`: false, `“A #1” 3`: false, `"A" # 1 "larry"`: true} {
 		const output = " A #1   2   gary"

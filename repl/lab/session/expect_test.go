@@ -14,20 +14,20 @@ func TestContainsWords(t *testing.T) {
 		{"ABC 123 1 larry", row, true},
 		{"  ABC   123\t1 larry ", row, true},
 		{`"ABC 123" 1 larry`, row, true},
-		{"ABC 123 2 gary", row, false},        // the row has other words after 123
-		{"1 larry 2 gary", row, false},        // the row has other words after larry
-		{"ABC ... gate 2 on gary", row, true}, // ... stands for the words between ABC and gate
-		{"larry ... ABC", row, false},         // the row has ABC before larry
+		{"ABC 123 2 gary", row, false}, // words must be adjacent
+		{"1 larry 2 gary", row, false},
+		{"ABC ... gate 2 on gary", row, true}, // ... skips any words
+		{"larry ... ABC", row, false},         // order matters
 		{"... larry ...", row, true},
 		{"... ... ABC", row, true},
-		{"larr", row, false}, // a part of a word does not match
+		{"larr", row, false}, // whole words only
 		{"Larry", row, false},
 		{"larry larry", row, false},
 		{"larry ... larry", row, false},
 		{"already in the lot", "error: ABC 123 is already in the lot (gate 1 on larry, since 12:02:01)", true},
 		{"gate 1 on larry", "error: ABC 123 is already in the lot (gate 1 on larry, since 12:02:01)", true},
 		{"spaces 3 taken 97 free", "100 spaces: 3 taken, 97 free", true},
-		{"()", "a ()", true}, // a word that is only punctuation counts
+		{"()", "a ()", true}, // bare punctuation counts as a word
 		{"()", "a", false},
 		{"...", "", true},
 		{"1", "", false},
@@ -43,7 +43,7 @@ func TestCheckWords(t *testing.T) {
 	for _, c := range []struct {
 		expected []string
 		held     int
-		missing  string // the expectation that the error names; empty: no error
+		missing  string // the unmet expectation, if any
 	}{
 		{nil, 0, ""},
 		{[]string{"1 larry", "3 larry"}, 2, ""},
@@ -55,7 +55,7 @@ func TestCheckWords(t *testing.T) {
 		{[]string{"2-2 gary"}, 1, ""},
 		{[]string{"12-14 x"}, 0, "12 x"},
 		{[]string{`"12-14" x`}, 1, ""},
-		{[]string{"0-1"}, 0, "0-1"}, // a word and not a range, because ranges begin at 1 or above
+		{[]string{"0-1"}, 0, "0-1"}, // not a range, since ranges start at 1
 	} {
 		var expected []expectation
 		for i, wanted := range c.expected {

@@ -27,8 +27,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-// TestMain runs a fake node instead of the tests if the first argument is "node". Therefore the tests can
-// use their own binary where a session needs the program.
+// TestMain runs a fake node if the first argument is "node", so that the test binary can stand in for parking.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "node" {
 		os.Exit(runFakeNode(os.Args[2:]))
@@ -36,8 +35,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// runFakeNode runs a node without a cluster until SIGTERM or the end of its input. It returns the exit
-// code. The flag --be selects a way to misbehave.
+// runFakeNode serves until SIGTERM or EOF on stdin, and returns the exit code. --be selects a way to misbehave.
 func runFakeNode(args []string) int {
 	flags := flag.NewFlagSet("node", flag.ExitOnError)
 	name := flags.String("sname", "", "")
@@ -84,7 +82,7 @@ func awaitSecondNode(name string) bool {
 	return testkit.Poll(5*time.Second, func() bool { pairs, _ := filepath.Glob(filepath.Join(dir, "*.pair")); return len(pairs) > 1 })
 }
 
-// serve answers terminals until the caller calls stop.
+// serve accepts attached terminals until stop is called.
 func serve(name, cluster string) (stop func()) {
 	id := discover.ID{Name: name, Cluster: cluster, Fingerprint: "05dd294a383e66b9"}
 	claim, err := discover.ReserveName(os.Getenv("PARKING_RUNTIME_DIR"), id)
@@ -105,10 +103,8 @@ func serve(name, cluster string) (stop func()) {
 	return func() { cancel(); <-served; _ = claim.Release() }
 }
 
-// fakeSession answers the commands that the tests use.
 type fakeSession struct{}
 
-// fakeReads counts how often the fake node has run the command read.
 var fakeReads atomic.Int32
 
 func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
@@ -141,7 +137,7 @@ func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opt
 			fmt.Fprintf(out, " %d   %s   running\n", g, name)
 		}
 		return nil
-	case "read": // only every third answer has gary's digest
+	case "read": // only every third read hears from gary
 		fmt.Fprintln(out, []string{"same on gary", "no answer from gary", "no answer from gary"}[fakeReads.Add(1)%3])
 		return nil
 	case "status":
@@ -171,19 +167,19 @@ func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opt
 			return repl.ErrDie
 		}
 		return signalByName(rest, syscall.SIGKILL)
-	case "rebalance": // kills larry, which no real rebalance does
+	case "rebalance": // hijacked to kill larry
 		if err := signalByName("larry", syscall.SIGKILL); err != nil {
 			return err
 		}
-	case "members": // crashes
+	case "members": // simulates a crash
 		fmt.Fprintln(os.Stderr, "panic: boom")
 		os.Exit(2)
-	case "spaces": // freezes
+	case "spaces": // simulates a freeze
 		if err := syscall.Kill(os.Getpid(), syscall.SIGSTOP); err != nil {
 			return err
 		}
 	}
-	<-ctx.Done() // the fake node never answers "await" and unknown commands
+	<-ctx.Done() // "await" and unhandled commands never answer
 	return ctx.Err()
 }
 

@@ -32,7 +32,8 @@ func TestTrueFields(t *testing.T) {
 	}
 }
 
-// gjson gives each of these paths the value on the right, except where ... stands in it.
+// These must all fail. Apart from those with "...", plain gjson would accept them, because a bad path yields the value
+// on the right.
 func TestFalseFields(t *testing.T) {
 	for _, text := range []string{
 		`.vehicles.#.palte = []`, `.vehicles.#.total = []`, `.vehicles.#.palte|# = 0`, `.vehicles.#.conflict.# = []`, `.vehicles.#.plate.# = []`,

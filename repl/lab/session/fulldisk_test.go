@@ -12,7 +12,7 @@ import (
 	"parking/repl"
 )
 
-// If the disk is full, a recording does not replace the older one.
+// On a full disk, the previous recording must survive.
 func TestRecordingOnFullDisk(t *testing.T) {
 	for _, file := range []string{"x.cast", "x.svg"} {
 		t.Run(file, func(t *testing.T) {
@@ -23,7 +23,7 @@ func TestRecordingOnFullDisk(t *testing.T) {
 				}
 				_, _ = fmt.Fprintln(r, "larry> read")
 				if err := r.Close(true); err != nil {
-					return fmt.Errorf("%s: %w", path, err) // as parking demo prints it
+					return fmt.Errorf("%s: %w", path, err) // as "parking demo" prints it
 				}
 				return nil
 			}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
@@ -31,7 +31,7 @@ func TestRecordingOnFullDisk(t *testing.T) {
 	}
 }
 
-// If the disk becomes full in the middle of a recording, the older one stays.
+// The previous recording must also survive if the disk fills up midway.
 func TestDiskFullWhileRecording(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		path := d.Dir + "/x.cast"
@@ -65,7 +65,7 @@ func TestDiskFullWhileRecording(t *testing.T) {
 	})
 }
 
-// If the disk is full, parking demo --update does not change the session.
+// On a full disk, "parking demo --update" must leave the script intact.
 func TestUpdateOnFullDisk(t *testing.T) {
 	create := func(path string) error {
 		err := renameio.WriteFile(path, []byte("start larry\nlarry> read\n   x\n"), 0o600)

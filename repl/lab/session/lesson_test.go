@@ -39,7 +39,7 @@ func TestParseLesson(t *testing.T) {
 	}
 }
 
-// Each lesson has what parking learn needs, and its number is its position in the course.
+// Every lesson must have what "parking learn" needs, and be numbered in course order.
 func TestLessonsAreComplete(t *testing.T) {
 	namesLedger := regexp.MustCompile(`^[^>]*\nstart .*--ledger `)
 	for i, l := range Lessons() {
@@ -55,11 +55,11 @@ func TestLessonsAreComplete(t *testing.T) {
 	}
 }
 
-// Each prediction is followed by steps that its choice plays, and directly after them by one result.
+// Each prediction must be followed by its steps and then one result, with no text in between.
 func TestPredictionsHaveResults(t *testing.T) {
 	rightOrder := regexp.MustCompile(`^[ts]*(ps+r[ts]*)+$`)
 	for _, l := range Lessons() {
-		parts := "" // p: a prediction, s: a step, r: a result, t: other text
+		parts := "" // p = prediction, s = step, r = result, t = other text
 		for _, line := range l.lines {
 			switch {
 			case line.Prediction != nil:

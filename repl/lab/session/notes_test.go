@@ -11,7 +11,7 @@ import (
 	"parking/repl"
 )
 
-// parsingNodes refuse the lines that do not parse, refuse each exit, and confirm all else.
+// parsingNodes is a fake cluster that refuses "track_exit" and accepts any other valid command.
 type parsingNodes struct {
 	Nodes
 	repl.Session
@@ -66,7 +66,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// A line with ? passes with a refusal and with a success, but its expectations count.
+// A "?" step may succeed or be refused, but its expectations must still hold.
 func TestOptionalRefusal(t *testing.T) {
 	for script, passes := range map[string]bool{
 		"? a> track_exit A\n? a> read\n":       true,

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// At the end, a run asks for a verdict if the user wants one and a node still runs. If the cluster broke a promise, the
-// run fails and shows the events.
+// With Verdict set, a run must end with a verdict if any node is still up. A broken promise must fail the run and show
+// the details.
 func TestVerdictAtTheEnd(t *testing.T) {
 	for _, c := range []struct {
 		script, want string
@@ -36,7 +36,7 @@ func TestVerdictAtTheEnd(t *testing.T) {
 	}
 }
 
-// A run asks before each step whether it may go on. An error ends the run before the step.
+// Next must be called before each step, and its error must stop the run before that step plays.
 func TestRunStepByStep(t *testing.T) {
 	const page = "# Title\n\n```parking\nstart larry\nlarry> gates\n```\n\n## Second\n\n```parking\n# prose\nlarry> gates\n```\n"
 	for last := 1; last <= 4; last++ {
@@ -63,7 +63,7 @@ func TestRunStepByStep(t *testing.T) {
 	}
 }
 
-// A session knows which nodes are paused, because a command there has to resume them first.
+// The parser must track which nodes are paused, because a command at one has to resume it first.
 func TestPausedNodesAreRemembered(t *testing.T) {
 	p := newParser("x.park", "")
 	parse := func(line string) {
@@ -87,7 +87,6 @@ func TestPausedNodesAreRemembered(t *testing.T) {
 	}
 }
 
-// Long documents in errors end after 600 characters.
 func TestLongDocumentsAreShortened(t *testing.T) {
 	for n, want := range map[int]string{600: strings.Repeat("Ü", 600), 601: strings.Repeat("Ü", 596) + " ..."} {
 		if got := shorten(strings.Repeat("Ü", n)); got != want {

@@ -102,7 +102,7 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
-// TestParseFileWithoutSession checks that Parse refuses a file without a step, which would always pass.
+// A file without steps must be rejected, since it would always pass.
 func TestParseFileWithoutSession(t *testing.T) {
 	for _, text := range []string{"", "\ufeff", "\n\n", "# Only prose.\n", "   # a comment\n"} {
 		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), "x.park: the session has no steps; ") {
@@ -114,7 +114,6 @@ func TestParseFileWithoutSession(t *testing.T) {
 	}
 }
 
-// TestParseEncodings checks that Parse reads the encodings and line ends of different editors.
 func TestParseEncodings(t *testing.T) {
 	const text = "# Ü\nstart larry\nlarry> read\n   1 larry\n"
 	utf16 := func(order encoding.Endianness) string {
@@ -159,8 +158,7 @@ func TestParseEncodings(t *testing.T) {
 	}
 }
 
-// TestParseRefusesOtherEncodings checks that Parse names the line that is not in UTF-8. A comment may have any
-// encoding.
+// The error must point to the offending line. Comments may use any encoding.
 func TestParseRefusesOtherEncodings(t *testing.T) {
 	for text, want := range map[string]string{
 		"# M\xfcnchen\nstart larry\nlarry> read M\xdc": "x.park:3: a letter here is not in UTF-8",
@@ -174,7 +172,7 @@ func TestParseRefusesOtherEncodings(t *testing.T) {
 	}
 }
 
-// TestParseTypographicCharacters checks that Parse accepts the quotes, dashes and dots of word processors.
+// Parse must accept the quotes, dashes and ellipses that word processors substitute.
 func TestParseTypographicCharacters(t *testing.T) {
 	s, err := Parse("x.park", strings.NewReader("start larry —spaces 3\nlarry> read\n   … “ABC 123” 1 … larry\n   1–2 ‘larry’\n"))
 	if err != nil {
@@ -238,7 +236,7 @@ func TestParsePage(t *testing.T) {
 	}
 }
 
-// Readers of a page do not see the steps in a comment. They are a part of the session all the same.
+// Steps in a <!--parking comment are hidden from readers, but must still be played.
 func TestParseCommentsOfPage(t *testing.T) {
 	const page = "# A\n\n<!--parking\nstart larry\n\nlarry> await members 1\n-->\n```parking\nlarry> read\n```\n\n<!-- larry> gates -->\n\n<!--parking\n-->\n"
 	s, err := Parse("a.md", strings.NewReader(page))
@@ -262,7 +260,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(false, "start a\na> read\n .a.#(b==\"=\")#.c|@reverse = [{\"a\":1e3}] # x\n .b = 1\n")
 	f.Add(false, "!>\n> \n#\n \x00\n#\r\n\f")
 	f.Add(false, "start a\r\r0")
-	f.Add(false, "\xff\xfe#\x00\n\x01\r\x00\r\x000\x00") // UTF-16, and the byte of a line feed is half of a letter
+	f.Add(false, "\xff\xfe#\x00\n\x01\r\x00\r\x000\x00") // UTF-16, with a 0x0a byte inside a character
 	f.Add(true, testPage)
 	f.Add(true, "> -\t<!--parking start a -->\n\n`<!--parking`\n>\t<p\n-\t```parking\n\ta> read")
 	f.Fuzz(func(t *testing.T, page bool, text string) {
@@ -287,7 +285,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// countLines returns how many lines an editor shows for a file. In a file without line feeds, carriage returns end the lines.
+// countLines returns how many lines an editor would show. Carriage returns count only in a file without line feeds.
 func countLines(t *testing.T, file string) int {
 	t.Helper()
 	text, err := io.ReadAll(repl.DecodeText(strings.NewReader(file)))

@@ -19,7 +19,7 @@ func TestUnquoteCommands(t *testing.T) {
 		`unclosed quote "; close it, as in "ABC 123"`,
 		`«read» takes one plate; quote a plate that has blanks, as in "ABC 123"`,
 
-		// The user's words look like a command.
+		// Quotes around user input must stay, even if it looks like a command.
 		`«pause» takes a duration such as 5s, not "read"`,
 		`unknown condition "gates x"; did you mean «gates»?`,
 		`"read" is not in the lot; «read» lists the vehicles`,

@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// checkAnswer compares an answer with expected lines, and returns the error.
+// checkAnswer returns nil if text meets the expectations, in its current or an earlier wording.
 func checkAnswer(t *testing.T, text string, expected ...string) error {
 	t.Helper()
 	var all []expectation
@@ -32,7 +32,7 @@ func wordingOf(version, answer string) string {
 	return earlierAnswers(answer)[slices.IndexFunc(releases(), func(r *release) bool { return r.version == version })]
 }
 
-// A session may expect an answer in the words of an earlier release, but only with the right names and numbers.
+// An expectation in an earlier release's wording must still match, but only with the right names and numbers.
 func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
 		{"unknown: it is recorded on harry, but only 1 of 2 other nodes have confirmed it (ack 2); read shows the lot",
@@ -181,7 +181,6 @@ func TestMessagesOfRelease030(t *testing.T) {
 	}
 }
 
-// A session may also expect the text of an error as a field.
 func TestErrorFieldOfEarlierRelease(t *testing.T) {
 	a := answer{document: `{"ok":false,"code":"usage",` +
 		`"error":"\"x\" is not a link; write larry>gary for one direction, or larry<>gary for both"}`}
@@ -199,7 +198,7 @@ func TestErrorFieldOfEarlierRelease(t *testing.T) {
 	}
 }
 
-// Earlier releases have printed some things that were false, and no row brings them back. Nor does a row change a plate.
+// Translating to an old wording must not revive a false statement that a release printed, or rewrite a plate.
 func TestOldWordsChangeNoFact(t *testing.T) {
 	const incomplete = "the history of gary is incomplete"
 	for _, c := range [][2]string{
@@ -234,7 +233,7 @@ func TestOldWordsChangeNoFact(t *testing.T) {
 	}
 }
 
-// All expected lines of a command come from the same release. An answer in other words is shown as it is.
+// Several expectations in one release's wording must match together. A mismatch must show the answer in its current wording.
 func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 	const answer = "kept: no promise of crdt was broken\n lost   none   the nodes have all 2 acknowledged changes\n capacity   kept   at most 2 of 9 spaces taken\n"
 	if err := checkAnswer(t, answer, "lost none 2 acknowledged changes accounted for", "capacity kept 2 of 9 at most", "kept"); err != nil {
@@ -246,7 +245,7 @@ func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 	}
 }
 
-// A row only counts for releases in which the old phrase was used, so the releases must be in order.
+// Rewordings are undone one release at a time, so the releases must be listed newest first.
 func TestRewordingsAreInOrder(t *testing.T) {
 	var versions []string
 	for _, r := range releases() {
@@ -258,7 +257,7 @@ func TestRewordingsAreInOrder(t *testing.T) {
 	}
 }
 
-// An update replaces the words of an earlier release, although the session succeeds with them.
+// An update must replace old wording, even though it still passes.
 func TestUpdateReplacesOldWords(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, new(strings.Builder))
@@ -318,7 +317,7 @@ func TestAdviceOfRelease050(t *testing.T) {
 	}
 }
 
-// A session of 0.4.0 may compare a whole refusal, to which later versions have appended advice.
+// A 0.4.0 session may expect a refusal verbatim, without the advice that later versions append.
 func TestRefusalsOfRelease040(t *testing.T) {
 	const (
 		ended   = "this lot cannot go on, because gary ended, and 2 of 2 voters must agree; the others can open a new lot after larry quits"
@@ -337,7 +336,7 @@ func TestRefusalsOfRelease040(t *testing.T) {
 	}
 }
 
-// Up to 0.4.0, only a node with a disk named the voters that it waits for. Sessions may expect either refusal.
+// Up to 0.4.0, only a node with a disk listed the voters it was waiting for, so both forms must match.
 func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	const (
 		tooFew = "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree"

@@ -16,7 +16,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-// testConfig returns a configuration that runs this test binary as the nodes.
+// testConfig returns a Config whose nodes are fakes, run from this test binary.
 func testConfig(t *testing.T, out io.Writer) Config {
 	t.Helper()
 	if testing.Short() {
@@ -29,7 +29,7 @@ func testConfig(t *testing.T, out io.Writer) Config {
 	return cfg
 }
 
-// playScript plays a script, and checks that no files and no processes remain.
+// playScript plays a script, and fails the test if it leaves files or processes behind.
 func playScript(ctx context.Context, t *testing.T, cfg Config, text string) Report {
 	t.Helper()
 	s, err := Parse("test.park", strings.NewReader(text))
@@ -50,7 +50,7 @@ func playScript(ctx context.Context, t *testing.T, cfg Config, text string) Repo
 	return r
 }
 
-// Commands at different nodes never share a millisecond, or the earlier of two concurrent changes could win.
+// Commands at different nodes must not share a millisecond, or the earlier of two concurrent changes could win.
 func TestCommandsKeepTheirOrder(t *testing.T) {
 	var answers []time.Time
 	cfg := testConfig(t, io.Discard)
@@ -152,8 +152,7 @@ larry> gates # all
 	}
 }
 
-// Lines that begin with raft: replace the other expectations, and also decide whether the command may fail, but only if
-// the nodes run with --ledger raft.
+// Under Raft, and only then, "raft:" lines must replace the other expectations and decide whether the command may fail.
 func TestExpectationsUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = `start larry
@@ -185,7 +184,7 @@ larry> gates
 	}
 }
 
-// In a paragraph of prose, the lines from "raft:" on replace the lines above them if the nodes run with --ledger raft.
+// Under Raft, the part of a paragraph from "raft:" on must replace the lines above it.
 func TestProseUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = "# Title\n\n# Each side\n# goes on.\n# raft: One side\n# stops.\nstart larry\n# The end.\n"
@@ -203,7 +202,7 @@ func TestProseUnderRaft(t *testing.T) {
 	}
 }
 
-// TestLedgerOfSession checks that --ledger in any start line counts for all nodes, and overrides Config.Ledger.
+// A --ledger flag on any start line must apply to all nodes, overriding Config.Ledger.
 func TestLedgerOfSession(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = `start larry
@@ -256,10 +255,10 @@ func TestExpectationsOfLastAnswer(t *testing.T) {
 
 func TestFailures(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
-	const short = 300 * time.Millisecond // time limit for steps that must fail because they take longer
+	const short = 300 * time.Millisecond // for steps that are meant to time out
 	for _, c := range []struct {
 		name, script, want string
-		step               time.Duration // time limit of a step; 0: the default
+		step               time.Duration // step timeout; 0 for the default
 	}{
 		{"another answer", "start larry\nlarry> gates\n  2 larry\n  1 larry\n",
 			"test.park:4: unexpected answer\n  expected   1 larry\n  seen        1   larry   running\n              2   larry", 0},
@@ -320,7 +319,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// The player repeats the command read only if it prints "no answer from" where the session expects "same on".
+// The player must retry "read" if it prints "no answer from" where "same on" is expected, but not for other mismatches.
 func TestReadWithLateDigest(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	for _, c := range []struct {
@@ -340,7 +339,7 @@ func TestReadWithLateDigest(t *testing.T) {
 	}
 }
 
-// If CleanupContext has ended, a run does not wait for its nodes to leave. It kills them, and reports no error.
+// Once CleanupContext is done, cleanup must kill the nodes without waiting or reporting an error.
 func TestHurriedCleanup(t *testing.T) {
 	cfg := testConfig(t, io.Discard)
 	hurry, cancel := context.WithCancel(t.Context())
@@ -402,7 +401,7 @@ func TestNodesAreIsolated(t *testing.T) {
 	cfg := testConfig(t, &out)
 	cfg.Env = append(cfg.Env, "PARKING_JOIN=elsewhere:1", "PARKING_RUNTIME_DIR=/elsewhere", "OTHER=1")
 	r := playScript(t.Context(), t, cfg, "start larry\nlarry> status\n mode -rw------- \n env OTHER=1\n env PARKING_RUNTIME_DIR="+cfg.Temp+" ...")
-	if r.Err == nil { // the runtime directory is a directory with a random name in cfg.Temp
+	if r.Err == nil { // the real path continues with a random subdirectory
 		t.Error("an expectation matched part of a word")
 	}
 	if got := out.String(); strings.Contains(got, "elsewhere") || !strings.Contains(got, "env PARKING_RUNTIME_DIR="+filepath.Join(cfg.Temp, "parking-")) {
@@ -413,7 +412,7 @@ func TestNodesAreIsolated(t *testing.T) {
 	}
 }
 
-// A triggerWriter calls a function as soon as its output contains a text.
+// A triggerWriter calls trigger once its output contains text.
 type triggerWriter struct {
 	bytes.Buffer
 	text    string
@@ -475,7 +474,7 @@ func TestInvalidConfig(t *testing.T) {
 	}
 }
 
-// A command at a paused node ends the pause. Otherwise the session would wait for the answer until its time limit.
+// A command at a paused node must resume it, or the step would time out.
 func TestCommandResumesPausedNode(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, io.Discard)

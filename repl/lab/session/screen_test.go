@@ -17,7 +17,6 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// A timedScreen records the output and the time of each write.
 type timedScreen struct {
 	bytes.Buffer
 	times []time.Time
@@ -48,7 +47,7 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// The function Pause learns how much text the audience has to read, without blanks and colours.
+// Pause must be told how many characters there are to read, excluding spaces and colour codes.
 func TestPauseForReaders(t *testing.T) {
 	var letters []int
 	s := &Screen{Out: new(bytes.Buffer), Pause: func(_ context.Context, n int) { letters = append(letters, n) }}
@@ -151,10 +150,10 @@ func TestClockOfRecording(t *testing.T) {
 			t.Fatal(err)
 		}
 		tr := &Screen{Out: new(bytes.Buffer), Pace: time.Minute, Record: rec}
-		tr.Next = func(context.Context) error { time.Sleep(time.Hour); return nil } // the clock is stopped while a person reads
-		_ = tr.Show(t.Context(), Scene{Prose: "Ü"})                                 // appears at 2 s, because the recording has its own pace
+		tr.Next = func(context.Context) error { time.Sleep(time.Hour); return nil } // time spent waiting for a key isn't recorded
+		_ = tr.Show(t.Context(), Scene{Prose: "Ü"})                                 // appears at 2 s, since the recording has its own pace
 		_ = tr.Show(t.Context(), Scene{Command: "ab"})
-		time.Sleep(time.Second) // the recording's clock runs while a node works
+		time.Sleep(time.Second) // time spent running a command is recorded
 		_ = tr.Show(t.Context(), Scene{Answer: "über\n"})
 		if err := rec.Close(true); err != nil {
 			t.Fatal(err)
@@ -177,8 +176,7 @@ func TestClockOfRecording(t *testing.T) {
 	})
 }
 
-// The command await measures the time since the step before it. So the screen does not wait for a person before this
-// command, unless that step has failed.
+// "await" reports how long it waited, so the screen must not pause before it unless the previous step failed.
 func TestAwaitFollowsAtOnce(t *testing.T) {
 	var waits []string
 	s := &Screen{Out: io.Discard}

@@ -8,7 +8,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// describeSlides returns the texts and commands of a script, with a | wherever the session waits.
+// describeSlides flattens a script's text and commands, with a | wherever playback waits.
 func describeSlides(s *Script) string {
 	var parts []string
 	for _, c := range s.Scenes() {
@@ -42,7 +42,7 @@ func TestTalkInSlides(t *testing.T) {
 	}
 }
 
-// This lesson has its text before its first step, and a prediction without answers to choose from.
+// Here the text precedes the first step, and the prediction is open-ended.
 func TestLessonInSlides(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\nOne.\n\nTwo:\n\n- three\n\n> **Predict.** Four?\n\n```parking\n# Five.\nstart a\na> read\n```\n\n"+
 		"> **Result.** Six.\n\n## Seven\n\nEight.\n\n```parking\n# Nine.\na> spaces\n```\n\nTen.\n"))
@@ -55,7 +55,7 @@ func TestLessonInSlides(t *testing.T) {
 	}
 }
 
-// The choice of a prediction plays its steps.
+// Answering a prediction must play its steps without another wait.
 func TestStepsFollowPrediction(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\n> **Predict.** One?\n\n"+
 		"```parking\nstart a\na> heal\na> await converged\na> read\n```\n\n> **Result.** Two.\n\n```parking\na> spaces\n```\n"))
@@ -68,7 +68,7 @@ func TestStepsFollowPrediction(t *testing.T) {
 	}
 }
 
-// In a lesson, only a text separates steps. A talk waits before each.
+// A lesson must group consecutive steps that have no text between them, whereas a talk waits before each.
 func TestStepsOfLessonPlayTogether(t *testing.T) {
 	const steps = "start a b\na> heal\na> await converged\n\nkill b\na> read\n# One.\na> await members 1\na> gates\na> spaces\n"
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\n```parking\n"+steps+"```\n\nTwo.\n\n```parking\na> status\n```\n"))

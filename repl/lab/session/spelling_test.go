@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An expectation means what a command with the same text means, however an editor has saved it.
+// Expectations must tolerate editors' substitutions just as commands do.
 func TestExpectationsAsEditorsSaveThem(t *testing.T) {
 	got := answer{
 		text:     "M\u00dc 1 is larry's; O’B AB-1 - see --limit",
@@ -24,7 +24,7 @@ func TestExpectationsAsEditorsSaveThem(t *testing.T) {
 
 		"MU 1":                        false,
 		"m\u00fc 1":                   false,
-		"O'B":                         false, // another plate
+		"O'B":                         false, // a different plate
 		".code = “absent”":            false,
 		".vehicles.1.plate = \"O'B\"": false,
 	} {

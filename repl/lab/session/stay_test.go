@@ -12,7 +12,6 @@ import (
 	"parking/repl/lab/process"
 )
 
-// namesOf returns the names of the nodes, separated by blanks.
 func namesOf(nodes []*process.Node) string {
 	var names []string
 	for _, n := range nodes {
@@ -21,7 +20,7 @@ func namesOf(nodes []*process.Node) string {
 	return strings.Join(names, " ")
 }
 
-// openPlayer returns a player for a script. The test must close it.
+// openPlayer returns a Player that the caller must close.
 func openPlayer(t *testing.T, script string) *Player {
 	t.Helper()
 	s, err := Parse("test.park", strings.NewReader(script))
@@ -66,7 +65,7 @@ func TestRestartInGroup(t *testing.T) {
 	}
 	g, ctx := p.Group, t.Context()
 	old := g.Find("larry")
-	for range 2 { // first while larry runs, then after its end
+	for range 2 { // first with larry running, then with it stopped
 		if err := g.Restart(ctx, "larry"); err != nil {
 			t.Fatal(err)
 		}

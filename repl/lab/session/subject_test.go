@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A lesson and any other page can name a subject. A list of things to hide still works in a lesson.
+// Any page may declare a subject, and a lesson may list what to hide instead.
 func TestSubjects(t *testing.T) {
 	const steps = "\n\n```parking\nstart larry\n```\n"
 	for comment, want := range map[string][2]string{

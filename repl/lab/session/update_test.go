@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// updateScript changes the expectations of the first command to match the answer, and returns the new script.
+// updateScript returns script with its first command's expectations updated to match the answer text.
 func updateScript(t *testing.T, script, text string) string {
 	t.Helper()
 	s, err := Parse("x.park", strings.NewReader(script))
@@ -100,7 +100,7 @@ func TestUpdatePage(t *testing.T) {
 	}
 }
 
-// An update leaves the --> of a comment behind its last line, and writes no other one.
+// An update must keep the HTML comment's closing --> at the end, and never introduce another.
 func TestUpdateComment(t *testing.T) {
 	const before = "<!--parking\nstart a\na> read\n"
 	for _, c := range []struct{ old, answer, want string }{
@@ -164,8 +164,8 @@ func TestSave(t *testing.T) {
 	}
 }
 
-// TestUpdateUnderRaft checks that an update with --ledger raft changes only lines that begin with "raft:", unless the
-// session itself asks for this ledger. All other lines also count for the ledger crdt.
+// Under Raft, an update must change only "raft:" lines, because the others apply to the CRDT ledger too. The exception
+// is a session that selects Raft itself.
 func TestUpdateUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, new(strings.Builder))
@@ -195,7 +195,7 @@ func FuzzUpdate(f *testing.F) {
 			script.WriteString("  " + strings.TrimSpace(line) + "\n")
 		}
 		s, err := Parse("x.park", strings.NewReader(script.String()))
-		if err != nil || !utf8.ValidString(shown) { // the answers of nodes are valid UTF-8
+		if err != nil || !utf8.ValidString(shown) { // nodes always answer in UTF-8
 			return
 		}
 		c := s.lines[1].command

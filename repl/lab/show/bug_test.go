@@ -14,7 +14,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// wordPatch changes the word that the program of newClone prints.
+// wordPatch makes newClone's program print "buggy".
 const wordPatch = `--- a/cmd/parking/word.go
 +++ b/cmd/parking/word.go
 @@ -1,3 +1,3 @@
@@ -70,7 +70,6 @@ func symlink(t *testing.T, target, link string) string {
 	return link
 }
 
-// readTree returns the contents of the regular files under root.
 func readTree(t *testing.T, root string) map[string]string {
 	t.Helper()
 	files := make(map[string]string)
@@ -88,7 +87,7 @@ func readTree(t *testing.T, root string) map[string]string {
 	return files
 }
 
-// mustBuild builds the clone around the working directory with and without a bug.
+// mustBuild builds the clone that contains the working directory, with and without a bug.
 func mustBuild(t *testing.T, bug string) (clean, buggy string) {
 	t.Helper()
 	buggy, remove, err := BuildWithBug(t.Context(), bug)

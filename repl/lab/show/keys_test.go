@@ -10,7 +10,8 @@ import (
 	"github.com/creack/pty"
 )
 
-// A clicker plays the steps of a session, and shows earlier steps again. Keys that arrive together play only one step.
+// A presentation clicker must be able to advance, and to review earlier steps. Keys that arrive together must play only
+// one step.
 func TestClickerPlaysSteps(t *testing.T) {
 	keyboard, tty, err := pty.Open()
 	testkit.Needs(t, "a pseudo-terminal", err)

@@ -18,7 +18,7 @@ import (
 	"parking/repl/settings"
 )
 
-// Two terminals can change the progress of lessons in turns. Neither of them forgets what the other one has saved.
+// Terminals that share a progress file must not overwrite each other's updates.
 func TestProgressOfTwoTerminals(t *testing.T) {
 	dir := t.TempDir()
 	open := func() *progress {
@@ -92,11 +92,11 @@ func TestUnusualProgressFile(t *testing.T) {
 	}
 }
 
-// A lesson that a reader has left continues at the same step, also when the reader plays it for the second time.
+// An interrupted lesson must resume at the same step, even if the reader has completed it before.
 func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 	dir := t.TempDir()
 	of := session.Lessons()[0]
-	// play runs the steps until the given one, and returns how often the lesson waited for a key.
+	// play runs the lesson up to step last, and counts how often it waits for a key.
 	play := func(last int) (l *lesson, waits int) {
 		p, err := readProgress(settings.Env{"XDG_STATE_HOME=" + dir})
 		if err != nil {
@@ -131,7 +131,8 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 	}
 }
 
-// A release has stored only the number of a step, which means another place in today's text, or none.
+// A saved step number is meaningless if the lesson has changed, or an older release didn't record its length. The
+// lesson must start over.
 func TestProgressInAnotherText(t *testing.T) {
 	of := session.Lessons()[0]
 	for _, p := range []lessonProgress{{Steps: 5}, {Steps: 500}, {Steps: 5, Of: of.Steps() + 1}} {
@@ -179,7 +180,7 @@ func TestListOfLessons(t *testing.T) {
 	}
 }
 
-// The reader sees all commands of a group before the one key that plays them.
+// All commands in a group must be shown before the key press that plays them.
 func TestTerminalAnnouncesGroup(t *testing.T) {
 	var out strings.Builder
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
@@ -194,7 +195,7 @@ func TestTerminalAnnouncesGroup(t *testing.T) {
 	}
 }
 
-// A reader who stops at a question does not see its steps, and continues at this question.
+// Quitting at a question must save the position before its steps, so that it's asked again.
 func TestLessonStopsAtQuestion(t *testing.T) {
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}, startedSteps: 5}
 	l.connect(&session.Screen{Out: io.Discard}, func() {}, nil)
@@ -205,7 +206,7 @@ func TestLessonStopsAtQuestion(t *testing.T) {
 	}
 }
 
-// The exercise has no slides, so the terminal and the live page show it at the end.
+// The exercise has no slides, so the terminal and the live page must show it at the end.
 func TestLessonEndsWithExercise(t *testing.T) {
 	var out strings.Builder
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
@@ -213,7 +214,7 @@ func TestLessonEndsWithExercise(t *testing.T) {
 	l.Answer = "start a\na> read\n   0 of 100\n\nkill a\n"
 	p := new(slides.Presentation)
 	l.connect(&session.Screen{Out: &out}, func() {}, p)
-	// Both blocks can be pasted into a session as they are.
+	// Both blocks must be ready to paste into a session.
 	const want = "Exercise\n\nTry this:\n\na> read\n   0 of 100\n\nTo check your answer, run:  learn 1 FILE\n" +
 		"Keep all steps in that file. Start the file like this:\n\nstart a\na> read\n   0 of 100\n\n"
 	if _, err := l.finish(true); err != nil || !strings.HasPrefix(out.String(), want) || p.Task != l.Task {
@@ -221,12 +222,12 @@ func TestLessonEndsWithExercise(t *testing.T) {
 	}
 }
 
-// If the disk is full, parking learn keeps the progress that the reader has already made.
+// On a full disk, the progress saved so far must survive.
 func TestProgressOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lessons.json", func(path string) error {
 		p := &progress{path: path, Lessons: make(map[int]lessonProgress)}
 		if err := p.update(1, func(l *lessonProgress) { l.Done = true }); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // the error itself names a temporary file
+			return fmt.Errorf("%s: %w", path, err) // err only mentions the temporary file
 		}
 		return nil
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)

@@ -9,7 +9,7 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// A story replaces only an older story.
+// SaveStory must not overwrite anything but an empty file or another story.
 func TestSaveStory(t *testing.T) {
 	const story = "# A session of 1 March 2026, 08:30 UTC\n\nstart larry\n"
 	dir := t.TempDir()

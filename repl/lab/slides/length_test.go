@@ -15,10 +15,9 @@ import (
 	"parking/scripts"
 )
 
-// maxWords limits the text of a slide. Authors aim at 60 words; the rest is for "You predicted" and "Not quite".
+// maxWords is the 60 words per slide that authors aim for, plus room for "You predicted" and "Not quite".
 const maxWords = 66
 
-// maxSlides limits the length of a lesson.
 const maxSlides = 30
 
 func TestLessonsAreShort(t *testing.T) {
@@ -31,7 +30,7 @@ func TestLessonsAreShort(t *testing.T) {
 	}
 }
 
-// The lessons and the built-in sessions have no slide with too many words, whichever answer the reader chooses.
+// No slide in a lesson or built-in session may exceed maxWords, whichever answer the reader picks.
 func TestSlidesAreShort(t *testing.T) {
 	for _, l := range session.Lessons() {
 		t.Run(l.File, func(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"parking/repl/lab/session"
 )
 
-// A viewer of the page plays a lesson without a terminal.
+// A lesson must be playable from the page alone, without a terminal.
 func TestViewerPlaysLesson(t *testing.T) {
 	p := New(&session.Script{IsLesson: true}, new(watch.Hub))
-	// read returns the slide as soon as it waits for a viewer.
+	// read returns the current slide once it's waiting for the viewer.
 	read := func() (s watch.Slide) {
 		t.Helper()
 		for late := time.Now().Add(30 * time.Second); !s.Waits; time.Sleep(time.Millisecond) {
@@ -80,7 +80,7 @@ func TestViewerPlaysLesson(t *testing.T) {
 	}
 }
 
-// A lesson ends with its exercise, unless it has stopped early.
+// A lesson must end with its exercise, unless it stopped early.
 func TestEndOfLesson(t *testing.T) {
 	for err, want := range map[error]string{nil: "<p>Try it.</p>\n", session.ErrCastChanged: ""} {
 		p := New(&session.Script{IsLesson: true}, new(watch.Hub))
@@ -91,7 +91,7 @@ func TestEndOfLesson(t *testing.T) {
 	}
 }
 
-// At the end, the page offers other commands only if a node can answer them.
+// The closing message must invite more commands only if a node is still running.
 func TestEndOfSession(t *testing.T) {
 	for hasNodes, want := range map[bool]string{true: SessionOver, false: "The session is over and all nodes have stopped."} {
 		p := New(&session.Script{}, new(watch.Hub))

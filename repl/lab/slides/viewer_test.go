@@ -15,7 +15,7 @@ import (
 
 var headingButton = regexp.MustCompile(`<button value="(\d+)">([^<]*)</button>`)
 
-// Each button of the contents leads to the first slide with its heading, and the lesson waits there.
+// Each button in the table of contents must skip to the first slide under its heading, and wait there.
 func TestSkipToEachHeading(t *testing.T) {
 	for _, l := range session.Lessons() {
 		synctest.Test(t, func(t *testing.T) {
@@ -28,7 +28,7 @@ func TestSkipToEachHeading(t *testing.T) {
 			defer stop()
 			go func() {
 				for _, c := range l.Scenes() {
-					_ = p.Show(ctx, c) // fails only after the test
+					_ = p.Show(ctx, c) // fails only once ctx is cancelled
 				}
 			}()
 			skipTo := func(shown int) watch.Slide {
@@ -44,7 +44,7 @@ func TestSkipToEachHeading(t *testing.T) {
 				if s := skipTo(shown - 1); s.Heading == heading {
 					t.Errorf("%s: %q begins before slide %d", l.File, heading, shown)
 				}
-				for _, to := range []int{shown, shown, 1} { // a slide that is not ahead changes nothing
+				for _, to := range []int{shown, shown, 1} { // skipping in place or backwards must do nothing
 					if s := skipTo(to); s.Heading != heading || s.Shown != shown || !s.Waits {
 						t.Errorf("%s: want %q on slide %d, but a skip to %d gives %+v", l.File, heading, shown, to, s)
 					}

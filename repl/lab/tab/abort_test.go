@@ -7,7 +7,7 @@ import (
 	"parking/node/lab/watch"
 )
 
-// goOn presses "Next" until the lesson is over, and returns its last slide and the number of slides before it.
+// goOn presses "Next" until the lesson ends. It returns the last slide and the number of presses.
 func (p *page) goOn() (last *watch.Slide, slides int) {
 	p.t.Helper()
 	for played := 0; ; slides++ {
@@ -22,7 +22,7 @@ func (p *page) goOn() (last *watch.Slide, slides int) {
 	}
 }
 
-// No text of a lesson may describe a node that the learner has killed.
+// If the learner kills a node, the lesson must stop rather than keep describing it.
 func TestLessonStopsAfterKill(t *testing.T) {
 	inTab(t, Setup{Lesson: 1}, func(p *page) {
 		p.await("the first slide", func(e reported) bool { return e.Slide != nil && e.Slide.Waits })

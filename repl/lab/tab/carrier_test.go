@@ -6,18 +6,16 @@ import (
 	"time"
 )
 
-// awaitMessage returns the first message with these contents.
 func (p *page) awaitMessage(from, to, what string) reported {
 	p.t.Helper()
 	return p.await(from+" sends "+to+" "+what, func(e reported) bool { return e.Kind == "message" && e.From == from && e.To == to && e.What == what })
 }
 
-// arrivals returns the events about the arrival of a message.
 func (p *page) arrivals(m reported) []reported {
 	return p.find(func(e reported) bool { return e.ID == m.ID && e.State == "arrived" })
 }
 
-// The user loses all packets with a change for harry, so harry gets the change only when it pulls.
+// If the user drops every packet that carries a change to harry, it must arrive only by a pull.
 func TestLostPacketsNeverArrive(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		began := float64(now()) - 1
@@ -38,7 +36,7 @@ func TestLostPacketsNeverArrive(t *testing.T) {
 	})
 }
 
-// If the author cannot reach a node, the page shows which node has passed the change on.
+// When a change is relayed, the page must attribute the message to the relaying node, not the author.
 func TestArrowBeginsAtSender(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want("larry> link larry>harry cut", "ok")
@@ -54,13 +52,13 @@ func TestArrowBeginsAtSender(t *testing.T) {
 	})
 }
 
-// A node that loses a push neither counts it nor passes it on.
+// A dropped push must be neither counted nor forwarded.
 func TestLostPushIsNoCopy(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want("larry> link larry>harry drop pushes", "ok")
 		p.want("larry> track_entry A 1", "ok")
 		p.want("harry> await vehicle A", "ok")
-		time.Sleep(time.Second) // until gossip has ended
+		time.Sleep(time.Second) // let gossip die down
 		if r := p.ask(Input{Kind: "command", Node: "larry", Line: "spread A"}); !regexp.MustCompile(`harry +pull +- +- +0\n`).MatchString(r.Answer) {
 			t.Errorf("spread says\n%s", r.Answer)
 		}
@@ -70,7 +68,7 @@ func TestLostPushIsNoCopy(t *testing.T) {
 	})
 }
 
-// A request to a gate travels on a stream. It arrives when the user releases it, or when TCP sends it again.
+// A gate request travels over TCP, so it must still arrive once it's released or retransmitted.
 func TestHeldAndLostRequests(t *testing.T) {
 	for _, action := range []string{"hold", "lose"} {
 		t.Run(action, func(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"unicode"
 )
 
-// This file judges lines of text by their facts: numbers, names and outcomes, whatever the words between them. A line is
-// false if it states a fact that no row of the answer has.
+// This file is an oracle that judges text by its facts alone: numbers, names and outcomes. A line is false if no single
+// row of the answer contains all its facts.
 
-// outcomes lists groups of outcomes that exclude each other. Each outcome has its wordings in all releases, separated by |.
+// outcomes lists groups of mutually exclusive outcomes. Each entry gives the wordings from all releases, separated by |.
 var outcomes = [][]string{
 	{"ran on two nodes|had two owners", "ran on up to 3 nodes", "ran on no node|no owner", "no gate has run",
 		"each gate always ran on one node|each had one owner throughout"},
@@ -36,17 +36,17 @@ var outcomes = [][]string{
 
 var (
 	names = []string{"larry", "gary", "harry", "moe"}
-	// fact matches an outcome, a name or a number. Of two wordings that begin together, the longer one counts.
+	// fact matches an outcome, a name or a number, preferring the longest wording.
 	fact = func() *regexp.Regexp {
 		re := regexp.MustCompile(`\b(?:` + strings.Join(slices.Concat(append(outcomes, names)...), "|") + `|\d+)\b`)
 		re.Longest()
 		return re
 	}()
-	// gateRange matches a line that stands for several rows. The group is the first number.
+	// gateRange matches a leading range such as 1-4, and captures its start.
 	gateRange = regexp.MustCompile(`^(\d+)-\d+`)
 )
 
-// findOutcome returns the group of a wording, and the outcome in this group. Both are empty for a name or a number.
+// findOutcome looks up a wording in outcomes. It returns zero values for a name or a number.
 func findOutcome(wording string) (group []string, outcome string) {
 	for _, group := range outcomes {
 		for _, outcome := range group {
@@ -58,7 +58,6 @@ func findOutcome(wording string) (group []string, outcome string) {
 	return nil, ""
 }
 
-// factsOf counts the facts of a line.
 func factsOf(line string) map[string]int {
 	count := make(map[string]int)
 	for _, f := range fact.FindAllString(strings.Join(strings.Fields(line), " "), -1) {
@@ -70,7 +69,7 @@ func factsOf(line string) map[string]int {
 	return count
 }
 
-// facts has the facts of each row of an answer.
+// facts holds the fact counts for each row of an answer.
 type facts []map[string]int
 
 func readFacts(answer string) (all facts) {
@@ -78,14 +77,14 @@ func readFacts(answer string) (all facts) {
 		has, words := factsOf(row), make(map[string]int)
 		for _, w := range strings.FieldsFunc(row, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 			words[w]++
-			has[w] = max(has[w], words[w]) // a line may quote only a part of an outcome
+			has[w] = max(has[w], words[w]) // a line may quote just part of an outcome
 		}
 		all = append(all, has)
 	}
 	return all
 }
 
-// refute reports whether no row has all facts of the line.
+// refute reports whether no single row supports all of line's facts.
 func (all facts) refute(line string) bool {
 	stated := factsOf(gateRange.ReplaceAllString(strings.TrimSpace(line), "$1"))
 	return !slices.ContainsFunc(all, func(has map[string]int) bool {
@@ -98,8 +97,8 @@ func (all facts) refute(line string) bool {
 	})
 }
 
-// changeOneFact returns the lines that differ from a line in one fact, each with the kind of this fact. Each comes whole,
-// and cut down to the words around the change.
+// changeOneFact yields variants of line with one fact altered, along with that fact's kind. Each comes both whole and
+// trimmed to the words around the change.
 func changeOneFact(line string) iter.Seq2[string, string] {
 	line = strings.Join(strings.Fields(line), " ")
 	return func(yield func(kind, changed string) bool) {

@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A session that expects something false fails. This tests package session, with the answers that the nodes of a tab give
-// to the project's sessions. What is false is decided by facts_test.go, which shares no code with the player.
+// A false expectation must never pass. This tests package session against real answers, recorded from the project's
+// sessions. The oracle in facts_test.go, which shares no code with the player, decides what is false.
 func TestFalseExpectationsFail(t *testing.T) {
 	t.Parallel()
 	if testkit.Race {
@@ -47,7 +47,7 @@ func TestFalseExpectationsFail(t *testing.T) {
 				t.Errorf("%s: a wrong %s passes: %s\n%s", a.file, kind, expectation, a.text)
 			}
 		}
-		// A row of the answer is true, and so is an expectation of any session that the answer meets, in whichever words.
+		// The true lines are the answer's own rows, plus any session's expectations that it meets.
 		truths := strings.Split(strings.TrimSpace(a.text), "\n")
 		for _, e := range expected[a.command] {
 			if facts.refute(e) {
@@ -80,19 +80,19 @@ func TestFalseExpectationsFail(t *testing.T) {
 	}
 }
 
-// timing matches what makes two answers differ although they say the same.
+// timing matches the times and hashes that vary between equivalent answers.
 var timing = regexp.MustCompile(`\d\d:\d\d:[\d.+]+|\b[\d.]+ ?m?s\b|\b[0-9a-f]{4}\b|\b[0-9a-f]{16}\b`)
 
-// A claim is a true expectation about a field, with false ones that differ from it in the value or in one letter of the path.
+// A claim pairs a true field expectation with false variants, which have a wrong value or a misspelt path.
 type claim struct {
 	truth string
 	lies  []string
 }
 
-// fieldsOf returns a claim about each field of a document, and about the first element of each list.
+// fieldsOf returns a claim for each field of a document, descending into the first element of each list.
 func fieldsOf(document string) (all []claim) {
 	var root any
-	_ = json.Unmarshal([]byte(document), &root) // the recorder has checked it
+	_ = json.Unmarshal([]byte(document), &root) // already validated by the recorder
 	encode := func(v any) string { text, _ := json.Marshal(v); return string(text) }
 	var visit func(path string, v any)
 	visit = func(path string, v any) {

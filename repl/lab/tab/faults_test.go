@@ -70,7 +70,7 @@ func checkFaultsAgree(t *testing.T, r *rand.Rand, names []string) {
 		}
 		p := n.find(pick(r, names...))
 		time.Sleep(50 * time.Millisecond)
-		typeLine(t, p, "heal") // so that the page can't learn anything from the present
+		typeLine(t, p, "heal") // forces the page to rely on history
 		typeLine(t, p, fmt.Sprintf("await converged %d nodes 1m", len(names)))
 
 		if diff := cmp.Diff(original.drawn(), readPast(t, p.node.Hub(), len(original))); diff != "" {
@@ -113,7 +113,7 @@ func withNodes(t *testing.T, f func(*testing.T, *nodes)) {
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// drawNames returns distinct names. Some are prefixes of others, and some are words that appear in descriptions.
+// drawNames returns distinct random names. Some are prefixes of others, or words used in fault descriptions.
 func drawNames(r *rand.Rand, count int) (names []string) {
 	const long = "workshop-eu-central-1-parking-00"
 	for len(names) < count {
@@ -279,7 +279,7 @@ func linksShownBy(e *watch.Event) map[faultyLink]bool {
 	return links
 }
 
-// A marker sits between a session player and its nodes, and notes the links in force at each track_entry.
+// A marker sits between a session player and its nodes, and records the links in force at each track_entry.
 type marker struct {
 	*nodes
 	repl.Session

@@ -35,7 +35,7 @@ func playSimulated(t *testing.T, ledger string, lines ...string) (report session
 	return report
 }
 
-// sourced returns a command that runs the given one from a file.
+// sourced writes command to a file, and returns a "source" line for it.
 func sourced(t *testing.T, command string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "commands.txt")

@@ -24,7 +24,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// A recorded answer can be played again, as the answer of a node to any command.
+// recorded is a captured answer. It doubles as a fake cluster that gives this answer to every command.
 type recorded struct {
 	repl.Session
 	file, command, text, document string
@@ -44,7 +44,7 @@ func (a recorded) Shell(name string) *repl.Shell                     { return &r
 func (a recorded) Running() []string                                 { return nil }
 func (a recorded) Check() error                                      { return nil }
 
-// meets reports whether a session passes that gets this answer, and has this expectation.
+// meets reports whether the player accepts this answer for the expectation.
 func (a recorded) meets(t *testing.T, expectation string) bool {
 	script, err := session.Parse("x.park", strings.NewReader("start a\na> status\n   "+expectation))
 	if err != nil {
@@ -55,7 +55,7 @@ func (a recorded) meets(t *testing.T, expectation string) bool {
 	return session.Play(t.Context(), opt, script, a, node.Ledger).Err == nil
 }
 
-// A recorder stands between a player and its nodes, and keeps their answers.
+// A recorder sits between a player and its nodes, and captures their answers.
 type recorder struct {
 	*nodes
 	repl.Session
@@ -89,10 +89,10 @@ func glob(patterns ...string) (files []string) {
 	return files
 }
 
-// expectedWords matches a command and the lines below it.
+// expectedWords matches a command and its indented expectations.
 var expectedWords = regexp.MustCompile(`(?m)^!? ?[a-z0-9-]+> (.*)\n((?:  +.*\n)+)`)
 
-// readExpectations returns the words that sessions expect, by the name of the command.
+// readExpectations returns the text expectations in files, keyed by command name.
 func readExpectations(t *testing.T, files []string) map[string][]string {
 	expected := make(map[string][]string)
 	for _, file := range files {
@@ -114,7 +114,8 @@ func readExpectations(t *testing.T, files []string) map[string][]string {
 	return expected
 }
 
-// record plays a session in virtual time, and returns the answers. It may end early, because a tab cannot do everything.
+// record plays a session in virtual time and returns its answers. One from outside testdata may fail partway, since a
+// tab can't do everything.
 func record(t *testing.T, file string) (answers []recorded) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -132,7 +133,7 @@ func record(t *testing.T, file string) (answers []recorded) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer time.Sleep(15 * time.Second) // memberlist's last probes still wait for timers
+		defer time.Sleep(15 * time.Second) // lets memberlist's last probes expire
 		defer nodes.close()
 		opt := session.DefaultOptions()
 		opt.AnyAnswer, opt.Show = true, func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }

@@ -10,7 +10,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// ann leaves before ben can take its gates. A group with one voter refuses all claims, so their gap breaks no promise.
+// If ann leaves before ben can take over its gates, the verdict must accept the gap, because a lone voter refuses all claims.
 func TestVerdictOfLoneVoter(t *testing.T) {
 	script, err := session.Parse("x.park", strings.NewReader("start ann ben\nstop ann\nben> await members 1\nben> verdict\n"))
 	if err != nil {
@@ -22,7 +22,7 @@ func TestVerdictOfLoneVoter(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer time.Sleep(15 * time.Second) // memberlist's last probes still wait for timers
+			defer time.Sleep(15 * time.Second) // lets memberlist's last probes expire
 			defer stop()
 			opt := session.DefaultOptions()
 			opt.Show = session.ShowNothing
