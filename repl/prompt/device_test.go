@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// An ordinary file stands for a device that the system cannot poll, such as /dev/tty on macOS.
+// A regular file stands in for a device that can't be polled, such as /dev/tty on macOS.
 func TestOpenPolled(t *testing.T) {
 	_, slave := openPTY(t)
 	defer slave.Close()

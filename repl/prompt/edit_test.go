@@ -118,11 +118,11 @@ func TestCompletion(t *testing.T) {
 	s.waitBottom("larry> ga",
 		"          gate   one gate",
 		"          gates  all gates")
-	s.send("\t") // completes the common beginning of all entries
+	s.send("\t") // completes the common prefix
 	s.waitBottom("larry> gate",
 		"            gate   one gate",
 		"            gates  all gates")
-	s.send("\t\t") // selects the first entry and then the second one
+	s.send("\t\t") // selects the first entry, then the second
 	s.waitBottom("larry> gates",
 		"            gate   one gate",
 		"           >gates  all gates")
@@ -147,7 +147,7 @@ func TestCompletion(t *testing.T) {
 	s.send("\r")
 	s.waitReport(`exec gates "ABC 123" x`)
 	s.waitPrompt()
-	s.send("he\t") // completes the only entry, and moves the cursor to the next word
+	s.send("he\t") // completes the only match and adds a space
 	s.waitRow("larry> help", 12)
 	s.send("r\tx\r")
 	s.waitReport("exec help read x")
@@ -198,7 +198,7 @@ func TestPaste(t *testing.T) {
 	}
 }
 
-// A pasted transcript looks and works as if the user had typed only its commands.
+// Pasting a transcript must be the same as typing just its commands.
 func TestPasteTranscript(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	s.send(pasteStart + "larry> say one\n   said one\n\n# Again:\nlarry> say two\n   said two" + pasteEnd)
@@ -231,7 +231,7 @@ func TestResize(t *testing.T) {
 	s.waitReport("exec " + line)
 }
 
-// TestNarrowestWindow checks that the prompt survives windows that are too narrow for it.
+// The prompt must survive windows that are too narrow for it.
 func TestNarrowestWindow(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	s.send("say o")
@@ -249,7 +249,6 @@ func TestNarrowestWindow(t *testing.T) {
 	s.waitReturn(context.Canceled)
 }
 
-// TestLongestLine checks that the prompt survives a very long line.
 func TestLongestLine(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	for range 20 {

@@ -27,7 +27,7 @@ func TestKeyEncodings(t *testing.T) {
 	}
 }
 
-// Whatever follows Esc, Enter gets through.
+// No byte after Esc may cause Enter to be swallowed.
 func TestEnterEndsEverySequence(t *testing.T) {
 	for c := range 256 {
 		var tok tokenizer
@@ -37,7 +37,7 @@ func TestEnterEndsEverySequence(t *testing.T) {
 	}
 }
 
-// Some keys look like the start of a sequence. After a pause, the prompt takes text again.
+// Some keys look like the start of an escape sequence. After a pause, the prompt must accept text again.
 func TestUnfinishedSequenceExpires(t *testing.T) {
 	r, w, err := os.Pipe()
 	must(t, err)
@@ -49,14 +49,14 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 		if !k.tokenizer.escapePending() {
 			t.Fatalf("the prompt would wait forever after %q", start)
 		}
-		k.waitForInput() // the deadline has passed, because lastRead is zero
+		k.waitForInput() // returns immediately, because lastRead is zero
 		if got := k.tokenizer.feed([]byte("spaces")); !slices.Equal(got, []string{"spaces"}) {
 			t.Errorf("after %q and a pause, typing gives %q", start, got)
 		}
 	}
 }
 
-// The prompt waits longer for a sequence that a slow link has split than for a key that may be complete.
+// A partial sequence, which a slow link may have split, must get a longer timeout than a key that may be complete.
 func TestPatienceForSequences(t *testing.T) {
 	for start, isSequence := range map[string]bool{"\x1b": false, "\x1b_": false, "\x1b[": true, "\x1bO": true, "\x1b]11;rgb": true} {
 		var tokens tokenizer

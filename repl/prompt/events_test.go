@@ -36,7 +36,7 @@ func TestEventsAboveWrappedLine(t *testing.T) {
 				s.order("event something")
 			}
 			s.waitRows(append([]string{"something", "something", "something"}, rows...)...)
-			s.send("\x01>") // at the beginning of the line
+			s.send("\x01>") // insert at the start of the line
 			rows = wrap("larry> >"+line, 60)
 			s.waitRows(append([]string{"something", "something", "something"}, rows...)...)
 			s.waitRow(rows[0], 8)
@@ -47,7 +47,7 @@ func TestEventsAboveWrappedLine(t *testing.T) {
 	}
 }
 
-// wrap divides a line into rows, as a terminal with this number of columns does.
+// wrap splits a line into rows of cols columns.
 func wrap(line string, cols int) (rows []string) {
 	for len(line) > cols {
 		rows, line = append(rows, line[:cols]), line[cols:]
@@ -100,8 +100,7 @@ func TestResizeAmongEvents(t *testing.T) {
 		}
 	}
 	s.mu.Unlock()
-	// Each of the five changes of the width may lose up to two events, because the terminal may
-	// still receive output for the old width.
+	// Each of the five resizes may lose up to two events, since output for the old width may still be in flight.
 	if len(shown) < events-10 {
 		t.Errorf("%d of %d events are on the screen: %q", len(shown), events, shown)
 	}

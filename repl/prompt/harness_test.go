@@ -19,22 +19,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience limits how long a test waits for one condition. It is long enough for a busy machine.
+// patience bounds each wait, allowing for a busy machine.
 const patience = 20 * time.Second
 
-// A terminalTest runs a prompt in a helper process, and shows its pseudo-terminal to the test.
+// A terminalTest runs a prompt in a helper process, on a pseudo-terminal whose screen it emulates.
 type terminalTest struct {
 	t      *testing.T
 	pty    *os.File
 	cmd    *exec.Cmd
 	orders *os.File
-	before unix.Termios // the modes of the terminal before the helper started
+	before unix.Termios // terminal modes before the helper started
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced whenever vt or reports change
 	vt       *vt
 	reports  []string
-	readLock sync.Mutex // locked while the terminal does not read the output
+	readLock sync.Mutex // held to stall readTerminal
 }
 
 // startHelper starts a helper process in a window of the given size, and waits for its prompt.
@@ -84,8 +84,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// openPTY returns both ends of a pseudo-terminal. If the test closes the master, a read in progress ends. With the
-// master of pty.Open, the read would go on.
+// openPTY is like pty.Open, but closing the master interrupts a pending read.
 func openPTY(t *testing.T) (master, slave *os.File) {
 	t.Helper()
 	blocking, slave, err := pty.Open()
@@ -97,7 +96,7 @@ func openPTY(t *testing.T) (master, slave *os.File) {
 	return os.NewFile(uintptr(fd), "pty"), slave
 }
 
-// control calls f with the descriptor of file. It does not use file.Fd, which would make reads block.
+// control calls f with file's descriptor, avoiding file.Fd because that would make reads block.
 func control(t *testing.T, file *os.File, f func(fd int) error) {
 	t.Helper()
 	conn, err := file.SyscallConn()
@@ -113,7 +112,6 @@ func setSize(t *testing.T, f *os.File, rows, cols int) {
 	})
 }
 
-// modes returns the modes of a pseudo-terminal.
 func modes(t *testing.T, f *os.File) (m unix.Termios) {
 	t.Helper()
 	control(t, f, func(fd int) error {
@@ -132,7 +130,7 @@ func withoutPendin(m unix.Termios) unix.Termios {
 	return m
 }
 
-// stopReading makes the terminal stop reading the output until the test calls resume.
+// stopReading stalls the terminal until resume is called.
 func (s *terminalTest) stopReading() (resume func()) {
 	s.readLock.Lock()
 	resume = sync.OnceFunc(s.readLock.Unlock)
@@ -140,7 +138,7 @@ func (s *terminalTest) stopReading() (resume func()) {
 	return resume
 }
 
-// readTerminal writes the output of the helper to the emulated terminal until the helper ends.
+// readTerminal feeds the helper's output to the emulator until the helper exits.
 func (s *terminalTest) readTerminal() {
 	buf := make([]byte, 1024)
 	for {
@@ -169,7 +167,7 @@ func (s *terminalTest) update(change func()) {
 	s.changed = make(chan struct{})
 }
 
-// wait waits until the condition holds. It calls condition with s.mu held.
+// wait blocks until condition, which is called with s.mu held, returns true.
 func (s *terminalTest) wait(what string, condition func() bool) {
 	s.t.Helper()
 	late := time.After(patience)
@@ -199,13 +197,13 @@ func (s *terminalTest) waitRow(text string, column int) {
 	})
 }
 
-// waitPrompt waits until the terminal shows a prompt without any input.
+// waitPrompt waits for an empty prompt.
 func (s *terminalTest) waitPrompt() {
 	s.t.Helper()
 	s.waitRow("larry>", 7)
 }
 
-// waitBottom waits until the screen ends with these rows, and the prompt is not drawing.
+// waitBottom waits until the screen ends with these rows and the prompt has finished drawing.
 func (s *terminalTest) waitBottom(rows ...string) {
 	s.t.Helper()
 	want := strings.Join(rows, "\n")
@@ -214,20 +212,19 @@ func (s *terminalTest) waitBottom(rows ...string) {
 	})
 }
 
-// waitRows waits until the terminal has exactly these rows, including those that have scrolled away.
+// waitRows waits until the terminal holds exactly these rows, including scrollback.
 func (s *terminalTest) waitRows(rows ...string) {
 	s.t.Helper()
 	want := strings.Join(rows, "\n")
 	s.wait("rows:\n"+want, func() bool { return strings.Join(s.vt.allRows(), "\n") == want })
 }
 
-// waitReport waits until the helper process has sent this report.
 func (s *terminalTest) waitReport(want string) {
 	s.t.Helper()
 	s.wait("report "+want, func() bool { return slices.Contains(s.reports, want) })
 }
 
-// checkNoReport fails the test if the helper process has sent a report with this prefix.
+// checkNoReport fails the test if any report so far starts with prefix.
 func (s *terminalTest) checkNoReport(prefix string) {
 	s.t.Helper()
 	s.mu.Lock()
@@ -239,8 +236,7 @@ func (s *terminalTest) checkNoReport(prefix string) {
 	}
 }
 
-// waitExecuted waits until the helper process has executed exactly these lines. It must wait, because the
-// terminal may show the output of a line before the helper's report arrives.
+// waitExecuted waits until the helper has executed exactly these lines. Its reports can lag behind the screen.
 func (s *terminalTest) waitExecuted(want ...string) {
 	s.t.Helper()
 	s.wait(fmt.Sprintf("execution of %q", want), func() bool {
@@ -260,15 +256,15 @@ func (s *terminalTest) send(keys string) {
 	must(s.t, err)
 }
 
+// order sends the helper an instruction on a pipe, bypassing the terminal. executeOrders lists them.
 func (s *terminalTest) order(format string, args ...any) {
 	s.t.Helper()
 	_, err := fmt.Fprintf(s.orders, format+"\n", args...)
 	must(s.t, err)
 }
 
-// resize changes the size of the window and waits until the prompt has drawn its line for it.
-// Otherwise the next resize could come in the middle of that drawing, and the prompt would
-// erase the wrong rows.
+// resize resizes the window and waits for the redraw. Otherwise the next resize could land in the middle of it, and the
+// prompt would erase the wrong rows.
 func (s *terminalTest) resize(rows, cols int) {
 	s.t.Helper()
 	shown := 0
@@ -280,8 +276,7 @@ func (s *terminalTest) resize(rows, cols int) {
 	s.wait("drawing for the new size", func() bool { return s.vt.shown > shown })
 }
 
-// waitReturn waits until Run has returned this error. It also checks that Run has restored the terminal and
-// ended its goroutines.
+// waitReturn waits until Run has returned err, with the terminal restored and no goroutines leaked.
 func (s *terminalTest) waitReturn(err error) {
 	s.t.Helper()
 	s.waitReport(fmt.Sprintf("return %v, restored true, leak <nil>", err))

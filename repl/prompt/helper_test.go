@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// helperEnv is the environment variable that makes the test binary run as the helper process.
+// If helperEnv is set, the test binary runs as the helper process.
 const helperEnv = "PROMPT_TEST_HELPER"
 
 func TestMain(m *testing.M) {
@@ -44,15 +44,14 @@ func (r *reporter) printf(format string, args ...any) {
 	fmt.Fprintf(r.f, format+"\n", args...)
 }
 
-// A value that is sent to release ends the helper's command "wait".
+// Sending on release unblocks the "wait" command.
 var release = make(chan struct{})
 
 type execFunc func(ctx context.Context, line string) error
 
 func (f execFunc) Exec(ctx context.Context, line string) error { return f(ctx, line) }
 
-// helper runs a prompt. It reads orders of the test from descriptor 3, and writes reports to
-// descriptor 4.
+// helper runs a prompt, reading the test's orders from descriptor 3 and writing reports to descriptor 4.
 func helper(mode string) (code int) {
 	orders, out := os.NewFile(3, "orders"), &reporter{f: os.NewFile(4, "reports")}
 	signal.Ignore(syscall.SIGHUP)
@@ -90,7 +89,6 @@ func run(ctx context.Context, cfg Config, out *reporter) error {
 	return Run(ctx, cfg)
 }
 
-// executeOrders executes the orders that the test sends to the helper process.
 func executeOrders(orders *os.File, events *Events, cancel context.CancelFunc, out *reporter) {
 	in := bufio.NewScanner(orders)
 	for in.Scan() {
@@ -99,7 +97,7 @@ func executeOrders(orders *os.File, events *Events, cancel context.CancelFunc, o
 		case "event":
 			events.Add(arg)
 			out.printf("sent %s", arg)
-		case "burst": // arguments: number of events, events per second, number of dots after each event
+		case "burst": // arguments: count, events per second, dots to append to each
 			var n, rate, tail int
 			fmt.Sscan(arg, &n, &rate, &tail)
 			tick := time.NewTicker(time.Second / time.Duration(rate))
@@ -123,7 +121,6 @@ func executeOrders(orders *os.File, events *Events, cancel context.CancelFunc, o
 
 var errQuit = errors.New("quit")
 
-// execute runs a line that the test has typed.
 func execute(ctx context.Context, line string, out *reporter) error {
 	out.printf("exec %s", line)
 	command, arg, _ := strings.Cut(line, " ")
@@ -186,7 +183,6 @@ func matching(prefix string, all []Suggestion) (some []Suggestion) {
 	return some
 }
 
-// notify returns a channel that receives a value after each of the given signals.
 func notify(sig ...os.Signal) <-chan struct{} {
 	signals, c := make(chan os.Signal, 1), make(chan struct{}, 1)
 	signal.Notify(signals, sig...)

@@ -62,7 +62,7 @@ func TestEscapePending(t *testing.T) {
 	}
 }
 
-// The tokens must not depend on how the bytes are divided into reads. Text tokens must not contain control characters.
+// Tokens must not depend on how the input is split into reads, and text tokens must not contain control characters.
 func FuzzTokenizer(f *testing.F) {
 	for _, seed := range []string{
 		"track_entry \"ABC 123\" 1\n", "\x1b[200~one\ntwo\x1b[201~", "\x1b[A\x1bOB\x1b[1;5C",
@@ -71,7 +71,7 @@ func FuzzTokenizer(f *testing.F) {
 		f.Add(seed, 3)
 	}
 	f.Fuzz(func(t *testing.T, in string, cut int) {
-		// Leave out Tab and "\r", whose meaning depends on how the bytes are divided into reads.
+		// Tab and "\r" are excluded because their meaning does depend on the split.
 		in = strings.NewReplacer("\t", "", "\r", "").Replace(in)
 		if len(in) > maxControlString || cut < 0 || cut > len(in) {
 			return
@@ -90,7 +90,6 @@ func FuzzTokenizer(f *testing.F) {
 	})
 }
 
-// joinText joins adjacent text tokens.
 func joinText(tokens []string) (joined []string) {
 	for _, t := range tokens {
 		if last := len(joined) - 1; last >= 0 && isTextToken(t) && isTextToken(joined[last]) {

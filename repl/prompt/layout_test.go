@@ -12,8 +12,8 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// A terminal moves a wide character to the next row if only one column is free. After any edit, the line must
-// look as if a program had written the whole line at once.
+// A terminal wraps a wide character early if only one column is left. After any edit, the line must look as if it had
+// been printed in one go.
 func TestWideCharactersAtTheEdge(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -58,7 +58,7 @@ func TestWideCharactersAtTheEdge(t *testing.T) {
 	s.waitReport("exec " + string(line))
 }
 
-// placeOf writes text and next to a terminal. It returns the column and row in which the character next appears.
+// placeOf returns the column and row where a terminal would put next after printing text.
 func placeOf(text, next string, cols int) (x, y int) {
 	v := newVT(12, cols)
 	v.write([]byte(text + next))
@@ -68,8 +68,7 @@ func placeOf(text, next string, cols int) (x, y int) {
 	return v.x - runewidth.StringWidth(next), v.y
 }
 
-// The menu and the selected entry must begin in the correct column of a line with wide characters, even after the
-// width of the window has changed.
+// The menu and the selected entry must start in the right column after wide characters, and the line must survive a resize.
 func TestMenuBehindWideCharacters(t *testing.T) {
 	s := startHelper(t, 12, 40, "")
 	wide := strings.Repeat("東京", 7) // leaves one column free in the first row

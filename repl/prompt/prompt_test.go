@@ -55,8 +55,8 @@ func TestCtrlCCancelsCommand(t *testing.T) {
 	s.checkNoReport("exec say lost")
 }
 
-// Ctrl-C at the beginning of a command must cancel the command, whether it arrives as a key or as a
-// signal. The random delays produce both cases.
+// Ctrl-C must cancel a command that is just starting, whether it arrives as a key or a signal. The random delays
+// produce both.
 func TestCtrlCAsCommandBegins(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -194,8 +194,7 @@ func TestNotTerminal(t *testing.T) {
 	Restore()
 }
 
-// A shell may change the modes of the terminal while the program is stopped. The prompt must set its own
-// modes again.
+// A shell may change the terminal's modes while the program is stopped, so the prompt must reapply its own.
 func TestStoppedAndContinued(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	s.send("half")

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// similar returns the suggestions that match the word. It ignores case, quotes and hyphens.
+// similar returns the suggestions that start with word, ignoring case and an opening quote, and treating - as _.
 func similar(word string) (some []Suggestion) {
 	for _, text := range []string{"kill-node", "track_entry", `"ABC 123"`, `"MÜ 1"`, `"MÜ 2"`, "東京", `"Ub 1"`, `"UB 2"`, "sub/"} {
 		if plain := strings.TrimPrefix(text, `"`); word != "" && strings.HasPrefix(normalize(plain), normalize(word)) {
@@ -35,7 +35,7 @@ func TestTabReplacesWord(t *testing.T) {
 		{"pick SU\t", "pick sub/"}, // a directory, so the word may continue
 		{"pick sub/\t", "pick sub/"},
 		{"pick m\t", `pick "MÜ `},
-		{"pick ub\t", `pick "Ub 1"`}, // the entries have only their first letter in common, so Tab selects the first entry
+		{"pick ub\t", `pick "Ub 1"`}, // no useful common prefix, so Tab selects the first entry
 		{"pick ub\t\t", `pick "UB 2"`},
 		{"pick ub\t\t\t", "pick ub"},
 		{"pick ub\t x", `pick "Ub 1" x`},
@@ -50,8 +50,7 @@ func TestTabReplacesWord(t *testing.T) {
 	}
 }
 
-// Tab may replace only the word before the cursor. The new word must be an entry of the menu, or the
-// common beginning of all entries.
+// Tab must replace only the word before the cursor, with a menu entry or the entries' common prefix.
 func TestTabKeepsLine(t *testing.T) {
 	characters := rapid.SampledFrom([]rune(`aAbBéÜ東車 -_"/\`))
 	texts := rapid.StringOfN(characters, 1, 6, -1)
@@ -90,7 +89,7 @@ func TestTabKeepsLine(t *testing.T) {
 	})
 }
 
-// A selected entry replaces only the word, whatever text is before and after it.
+// Selecting an entry must leave the text around the word alone.
 func TestMenuReplacesWord(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))

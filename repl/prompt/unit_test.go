@@ -8,7 +8,7 @@ import (
 	goprompt "github.com/c-bata/go-prompt"
 )
 
-// A queue keeps the latest events, and says how many it has dropped since it was last emptied.
+// The queue must keep the newest events, and report how many it dropped since the last Drain.
 func TestEventQueueFillsAgainAndAgain(t *testing.T) {
 	var q Events
 	for round, n := range []int{maxEvents, maxEvents + 1, 1, 0, maxEvents + 2, 3 * maxEvents, 2} {
@@ -39,10 +39,10 @@ func TestLongestRecallableLine(t *testing.T) {
 	}
 }
 
-// Tab replaces a word by what all entries begin with, unless that would remove what the user has typed.
+// Tab must extend a word to the entries' common prefix, unless that would lose what the user typed.
 func TestReplacementOfWord(t *testing.T) {
 	for _, c := range []struct {
-		word, entries, want string // the entries are separated by |; want is empty if Tab replaces nothing
+		word, entries, want string // entries is |-separated; want is "" for no replacement
 		change              func(*menu)
 	}{
 		{word: "re", entries: "read", want: "read"},
@@ -77,7 +77,7 @@ func TestReplacementOfWord(t *testing.T) {
 	}
 }
 
-// A cursor stands in the row in which the next character appears. A wide character does not fit into the last column.
+// The cursor belongs where the next character will appear, and a wide one doesn't fit in the last column.
 func TestPlaceOfCursor(t *testing.T) {
 	for _, c := range []struct {
 		before, rest string
@@ -93,7 +93,7 @@ func TestPlaceOfCursor(t *testing.T) {
 	}
 }
 
-// A text that does not fit loses its end, and keeps its width and the blanks around it.
+// Truncated text must fill the width and keep its padding.
 func TestShortenMenuText(t *testing.T) {
 	for _, c := range []struct {
 		text  string

@@ -13,19 +13,19 @@ import (
 // wideTail fills the second cell of a wide character.
 const wideTail = -1
 
-// A vt emulates the screen of a terminal, so that tests see what a user sees. It supports only the
-// control sequences that this package writes, and panics at all others.
+// A vt emulates a terminal's screen, so that tests see what a user would. It panics on control sequences that this
+// package doesn't write.
 type vt struct {
 	rows, cols int
-	lines      []vtLine // the rows that have scrolled away, and the rows of the screen
-	top        int      // the index in lines of the first row of the screen
-	x, y       int      // the column and row of the cursor on the screen
-	wrapNext   bool     // the last column is full, so the next character begins a new row
+	lines      []vtLine // scrollback, then the screen
+	top        int      // index in lines of the screen's first row
+	x, y       int      // cursor position on the screen
+	wrapNext   bool     // the last column is full, so the next character wraps
 
 	hidden bool // the cursor is hidden
 	paste  bool // bracketed paste is on
-	colors int  // the number of colour sequences (SGR) so far
-	shown  int  // how often a program has shown the cursor, as it does after each drawing
+	colors int  // number of SGR sequences seen
+	shown  int  // times the cursor was shown, which ends each redraw
 	tail   []byte
 }
 
@@ -61,8 +61,7 @@ func (v *vt) write(p []byte) {
 	}
 }
 
-// step executes the first character or control sequence of the input. It returns the number of bytes that it
-// has executed, or 0 if the character or sequence is incomplete.
+// step interprets one character or control sequence. It returns the bytes consumed, or 0 if the input is incomplete.
 func (v *vt) step(in []byte) int {
 	switch in[0] {
 	case '\r':
@@ -138,7 +137,7 @@ func (v *vt) control(params string, final byte) {
 			}
 			return
 		}
-		if v.x == 0 && v.y == 0 { // like tmux, keep the erased text above the screen
+		if v.x == 0 && v.y == 0 { // like tmux, push the erased text into scrollback
 			v.top += v.rows
 			v.fill()
 			return
@@ -202,7 +201,7 @@ func (v *vt) down() {
 	v.fill()
 }
 
-// resize changes the size of the window and wraps its lines again, as most terminals do.
+// resize reflows the lines to a new window size, as most terminals do.
 func (v *vt) resize(rows, cols int) {
 	old, at := v.lines, v.top+v.y
 	offset := v.x
@@ -213,7 +212,7 @@ func (v *vt) resize(rows, cols int) {
 	cursor := 0
 	for i := 0; i < len(old); {
 		var cells []rune
-		place := -1 // the index in cells at which the cursor is, or -1 if the cursor is on another line
+		place := -1 // cursor's index in cells, or -1 if it's on another line
 		for {
 			if i == at {
 				place = len(cells) + offset
@@ -263,10 +262,10 @@ func rowText(l vtLine) string {
 	return strings.TrimRight(b.String(), " ")
 }
 
-// allRows returns all rows, including those that have scrolled away, without blank rows at the end.
+// allRows returns the scrollback and the screen, without trailing blank rows.
 func (v *vt) allRows() []string { return trimRows(v.lines) }
 
-// screenRows returns the rows of the screen, without blank rows at the end.
+// screenRows is like allRows, without the scrollback.
 func (v *vt) screenRows() []string { return trimRows(v.lines[v.top:]) }
 
 func trimRows(lines []vtLine) []string {
@@ -280,5 +279,4 @@ func trimRows(lines []vtLine) []string {
 	return rows
 }
 
-// cursorRow returns the text of the row with the cursor.
 func (v *vt) cursorRow() string { return rowText(*v.line()) }
