@@ -27,7 +27,7 @@ func TestHelpConfigFitsTheTerminal(t *testing.T) {
 		if wide := width == 0 || width == 250; strings.Contains(out.String(), "MEANING") != wide {
 			t.Errorf("at width %d, the table has a column MEANING: %v:\n%s", width, !wide, &out)
 		}
-		// The table may wrap a long value, but must not cut it.
+		// The table may wrap a long value, but must not truncate it.
 		if joined := strings.Join(strings.Fields(out.String()), ""); !strings.Contains(joined, "lot.yaml") || strings.Contains(joined, "~") || strings.Contains(joined, "…") {
 			t.Errorf("at width %d, a value is incomplete:\n%s", width, &out)
 		}

@@ -37,14 +37,14 @@ func TestExpandFindsWhatUsersMean(t *testing.T) {
 		"$HOME/lots":         "home/lots",
 		"srv/$USER/${place}": "srv/larry/there",
 
-		// These are names as they stand.
+		// These are taken literally.
 		"larry's lots": "larry's lots",
 		`my "lots"`:    `my "lots"`,
 		"a$b,c:d #1":   "a$b,c:d #1",
 		"~lot.json":    "~lot.json",
 		"srv/~":        "srv/~",
 
-		// A release has created these directories, so they contain data.
+		// These exist, and may hold data from an earlier release that took the names literally.
 		"“old”":        "“old”",
 		"$OLD/lots":    "$OLD/lots",
 		`odd\dir/lots`: `odd\dir/lots`,

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// settingsIn writes text into a configuration file, and returns the settings that load reads from it.
+// settingsIn loads text as a configuration file, and returns the settings that came from it.
 func settingsIn(t *testing.T, text string) (map[string]any, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "lot.yaml")
@@ -40,7 +40,7 @@ func settingsIn(t *testing.T, text string) (map[string]any, error) {
 		}
 	}
 	if s.SourceKind("cookie") == "file" {
-		values["cookie"] = s.Cookie // describe does not show the cookie
+		values["cookie"] = s.Cookie // Describe hides the cookie
 	}
 	return values, nil
 }
@@ -78,8 +78,7 @@ func TestConfigurationFiles(t *testing.T) {
 	}
 }
 
-// The error for an invalid configuration file is one line that says what is wrong. It never contains the cookie, which
-// is secret.
+// The error must be one line that says what is wrong, and must never leak the cookie.
 func TestInvalidConfigurationFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"cookie: null\n":                      "the cookie is empty",
@@ -108,7 +107,7 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 	}
 }
 
-// PARKING_UI is the address of a node's page, and also the switch --ui of demo, learn and compare.
+// PARKING_UI holds a node's page address, but must also work as the boolean --ui of "demo", "learn" and "compare".
 func TestUIVariableAsSwitch(t *testing.T) {
 	for _, byDefault := range []bool{false, true} {
 		load := func(value string) (bool, error) {

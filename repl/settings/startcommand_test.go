@@ -6,12 +6,11 @@ import (
 	"testing"
 )
 
-// The command that starts another node on this host must not contain the ports of this node. It contains an address
-// only if the user has set one.
+// The command for starting another node on this host must keep the user's bind address, but not reuse this node's ports.
 func TestStartCommandAvoidsPortConflicts(t *testing.T) {
 	for _, c := range []struct {
 		bind, metrics string
-		source        string // where the user has set --bind and --metrics
+		source        string // where --bind and --metrics were set
 		want          string
 	}{
 		{"127.0.0.2:7000", ListenerOff, "flag --x", " --bind 127.0.0.2"},
@@ -32,7 +31,7 @@ func TestStartCommandAvoidsPortConflicts(t *testing.T) {
 	}
 }
 
-// The printed command for another machine contains the cookie only if the user has typed the cookie in this command.
+// The command for another machine must include the cookie only if the user passed it as a flag.
 func TestInvitation(t *testing.T) {
 	at := netip.MustParseAddrPort("192.168.1.5:7946")
 	for _, c := range []struct {
