@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The search tries all short stories. The long, random ones come last, because their failures are harder to read.
+// A Lot must agree with the model, whatever happens to its messages. The exhaustive search of short stories runs first,
+// because their failures are easier to read than those of long, random ones.
 func TestLot(t *testing.T) {
 	if story := cmp.Or(search(5, "larry", "gary"), search(4, "larry", "gary", "harry")); story != "" {
 		t.Fatal("this story breaks the lot:\n" + story)
@@ -16,7 +17,8 @@ func TestLot(t *testing.T) {
 	rapid.Check(t, playRandomStory)
 }
 
-// playRandomStory lets three replicas record changes. Pushes get lost, repeated and reordered, and pulls break off.
+// playRandomStory has three replicas record changes while pushes are lost, duplicated and reordered, and pulls are cut
+// short. The replicas must converge once they have all pulled from each other.
 func playRandomStory(t *rapid.T) {
 	w := newWorld("larry", "gary", "harry")
 	anyNode := rapid.SampledFrom(w.nodes)

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/term"
 )
 
-// TestMain runs mini instead of the tests if a test has started the process.
+// TestMain doubles as mini: launch runs this test binary again with MINI_FIRST_PORT set.
 func TestMain(m *testing.M) {
 	if port, err := strconv.Atoi(os.Getenv("MINI_FIRST_PORT")); err == nil {
 		firstPort = port
@@ -30,12 +30,12 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// A computer has its own ports for minis, so tests meet neither each other nor the minis of their user.
+// A computer is a private range of ports, which keeps a test's minis apart from other tests' and from any you are running.
 type computer struct {
 	t         *testing.T
 	firstPort int
 
-	isUnderSu bool // the terminal of a mini is not its controlling terminal
+	isUnderSu bool // as under "su -c": stdin is a terminal, but not the controlling one
 }
 
 func newComputer(t *testing.T) computer {
@@ -47,7 +47,6 @@ func newComputer(t *testing.T) computer {
 	return computer{t: t, firstPort: testkit.ReservePorts(t)}
 }
 
-// A process is a running mini.
 type process struct {
 	*exec.Cmd
 	t      *testing.T
@@ -55,7 +54,7 @@ type process struct {
 	output *os.File
 }
 
-// launch starts a mini. Its input is tty, or a pipe if tty is nil.
+// launch starts a mini without waiting for it. If tty is nil, it reads its input from a pipe.
 func (c computer) launch(tty *os.File, name, cookie string) *process {
 	c.t.Helper()
 	p := &process{Cmd: exec.Command(os.Args[0], "--sname", name, "--cookie", cookie), t: c.t}
@@ -76,7 +75,7 @@ func (c computer) launch(tty *os.File, name, cookie string) *process {
 	return p
 }
 
-// start starts a mini, and waits until it runs commands.
+// start launches a mini and waits until it accepts commands.
 func (c computer) start(name string) *process {
 	c.t.Helper()
 	p := c.launch(nil, name, "limozeen")
@@ -84,7 +83,8 @@ func (c computer) start(name string) *process {
 	return p
 }
 
-// await types a line, which may be empty, until the new output contains the wanted text.
+// await types line repeatedly until the new output contains want. If line is empty, it types nothing and searches all
+// the output.
 func (p *process) await(line, want string) {
 	p.t.Helper()
 	before := 0
@@ -132,7 +132,7 @@ func TestWalkthrough(t *testing.T) {
 	harry.await("gate 1 exit 2FAST4U", "2FAST4U is not in the lot")
 	gary.await("", "2FAST4U left at gate 1 (on this node)\n")
 
-	// In its second life, larry numbers its changes from 1 again.
+	// The restarted larry numbers its changes from 1 again, which must not clash with its earlier ones.
 	fmt.Fprintln(c.start("larry").input, "track_entry AGAIN 2")
 	harry.await("read", "AGAIN             gate 2  larry\n1 of 100")
 	fmt.Fprintln(gary.input, "quit")
@@ -140,7 +140,8 @@ func TestWalkthrough(t *testing.T) {
 	harry.await("", "gary left: ")
 }
 
-// larry has gossiped its changes and ended before harry starts. They fill several packets.
+// A node that starts too late for the gossip must get every change by pulling, even if the changes fill several packets
+// and their author has left.
 func TestPullServesLateNode(t *testing.T) {
 	c := newComputer(t)
 	larry, gary := c.start("larry"), c.start("gary")
@@ -157,7 +158,7 @@ func TestPullServesLateNode(t *testing.T) {
 	harry.await("read", "300 of 100 spaces taken")
 }
 
-// awaitCars waits for the entries of CAR0, CAR1 and so on, as long as they go on arriving.
+// awaitCars waits for CAR0, CAR1 and so on to enter. Each gets its own timeout, so only a stall fails the test.
 func (p *process) awaitCars(count int, origin string) {
 	p.t.Helper()
 	for i := range count {
@@ -165,7 +166,7 @@ func (p *process) awaitCars(count int, origin string) {
 	}
 }
 
-// A node has a lot of several packets before its first command.
+// A new node must copy the whole lot before it runs its first command, even if that takes several packets.
 func TestStartCopiesTheLot(t *testing.T) {
 	testkit.NeedsLong(t, "fails if a busy computer delays a pull by a second")
 	c := newComputer(t)
@@ -183,7 +184,7 @@ func TestStartCopiesTheLot(t *testing.T) {
 	}
 }
 
-// startingHere guards the variable firstPort.
+// startingHere guards the global firstPort against parallel tests.
 var startingHere sync.Mutex
 
 // startHere starts a node in the test's own process.
@@ -200,7 +201,8 @@ func (c computer) startHere(name string) *Node {
 	return n
 }
 
-// The test's own process is the third node. It records a change, and never pushes it.
+// Pulls must deliver a change that gossip missed. To lose the push, the test runs larry in-process and writes straight
+// to its Lot.
 func TestPullRepairsLostPush(t *testing.T) {
 	c := newComputer(t)
 	larry := c.startHere("larry")
@@ -212,7 +214,8 @@ func TestPullRepairsLostPush(t *testing.T) {
 	harry.await("", "LOST entered at gate 1 (from larry, by pull)\n")
 }
 
-// larry has the changes of so many starts that a version vector with all of them is too large for a query.
+// Every node ID that makes a change adds to the version vector, which eventually outgrows a query. The node must warn
+// about that once, not on every pull.
 func TestOutgrownVersionIsReportedOnce(t *testing.T) {
 	c := newComputer(t)
 	larry := c.startHere("larry")
@@ -225,13 +228,13 @@ func TestOutgrownVersionIsReportedOnce(t *testing.T) {
 	gary := c.start("gary")
 	const warning = "cannot pull, so vehicles may be missing"
 	gary.await("", warning)
-	gary.await("gate 1 enter C", "ok\n") // after a call, gary pulls again
+	gary.await("gate 1 enter C", "ok\n") // a gate call triggers another pull
 	if got := strings.Count(gary.printed(), warning); got != 1 {
 		t.Errorf("gary has warned %d times", got)
 	}
 }
 
-// Calls to a healthy gate get their answer right after most members have died, and the gate carries out each call once.
+// Right after most members crash, a gate on a surviving node must still answer every call, and execute it exactly once.
 func TestGateAnswersAmongTheDead(t *testing.T) {
 	c := newComputer(t)
 	larry, gary := c.start("larry"), c.start("gary")
@@ -305,7 +308,7 @@ func TestBadInputGetsOneLine(t *testing.T) {
 	}
 }
 
-// The prompt runs pasted lines one by one, and the terminal is as before after each way to end.
+// The prompt must run pasted lines one at a time, and mini must restore the terminal's modes however it exits.
 func TestTerminal(t *testing.T) {
 	for name, way := range map[string]struct {
 		keys string
@@ -335,7 +338,7 @@ func TestTerminal(t *testing.T) {
 	}
 }
 
-// mini shows its prompt and runs commands in terminals that go-prompt cannot handle by itself.
+// The prompt must work even in terminals that go-prompt can't handle by itself.
 func TestUnusualTerminals(t *testing.T) {
 	for name, way := range map[string]struct {
 		size      pty.Winsize
@@ -357,7 +360,7 @@ func TestUnusualTerminals(t *testing.T) {
 			p := c.launch(tty, "larry", "limozeen")
 			go io.Copy(p.output, keyboard)
 			p.await("", "larry> ")
-			fmt.Fprint(keyboard, "r\x7fread\r") // r opens the list of completions
+			fmt.Fprint(keyboard, "r\x7fread\r") // "r" opens the completion menu, then Backspace erases it
 			p.await("", "0 of 100 spaces taken")
 			fmt.Fprint(keyboard, "quit\r")
 			p.wantExit(0)

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// A model is the definition of an add-wins set. It maps each change that a replica has to all changes that its maker had.
+// A model is an add-wins set written straight from the definition, to check Lot against. It holds a replica's changes,
+// each with everything its author had seen when making it.
 type model map[Dot]modelChange
 
 type modelChange struct {
@@ -14,7 +15,7 @@ type modelChange struct {
 	hadSeen model
 }
 
-// plates returns the plates with an entry that no other change of the plate has seen.
+// plates returns the parked vehicles: those with an entry that no other change to the same plate had seen.
 func (m model) plates() (plates []string) {
 	for dot, entry := range m {
 		isInside := !entry.IsExit
@@ -31,7 +32,7 @@ func (m model) plates() (plates []string) {
 	return slices.Compact(plates)
 }
 
-// withoutGaps returns the changes that count: those of which m also has all earlier changes of the same node.
+// withoutGaps returns the changes that have taken effect, dropping any that follow a gap in their node's sequence.
 func (m model) withoutGaps() model {
 	counted := maps.Clone(m)
 	for dot := range m {
@@ -44,7 +45,8 @@ func (m model) withoutGaps() model {
 	return counted
 }
 
-// hasAllCauses reports whether m has everything that its changes have seen. Until then, a Lot may show an entry too long.
+// hasAllCauses reports whether m holds every change that its own changes had seen. Until it does, a Lot may still list
+// a superseded entry.
 func (m model) hasAllCauses() bool {
 	for _, c := range m {
 		for dot := range c.hadSeen {
@@ -56,13 +58,13 @@ func (m model) hasAllCauses() bool {
 	return true
 }
 
-// A world has a Lot for each node, and the model of each Lot.
+// A world simulates a cluster without a network. Each node has a Lot, and a model to compare it with.
 type world struct {
 	nodes   []string
 	lots    map[string]Lot
 	models  map[string]model
-	made    model    // all changes
-	changes []Change // the same, in the order in which the nodes have made them
+	made    model    // every change made on any node
+	changes []Change // the same, oldest first
 }
 
 func newWorld(nodes ...string) *world {
@@ -86,10 +88,10 @@ func (w *world) deliver(to string, changes ...Change) {
 	}
 }
 
-// delta returns the answer to a pull.
+// delta returns the changes that a pull would transfer.
 func (w *world) delta(from, to string) []Change { return w.lots[from].Since(w.lots[to].Version()) }
 
-// settle lets each node pull from each node.
+// settle makes every node pull from every other.
 func (w *world) settle() {
 	for _, to := range w.nodes {
 		for _, from := range w.nodes {
@@ -102,7 +104,7 @@ func (w *world) plates(node string) []string {
 	return slices.Sorted(maps.Keys(w.lots[node].Vehicles()))
 }
 
-// check compares each Lot with its model.
+// check compares each Lot with its model, skipping those that are still missing a cause.
 func (w *world) check() error {
 	for _, node := range w.nodes {
 		if m := w.models[node].withoutGaps(); m.hasAllCauses() && !slices.Equal(w.plates(node), m.plates()) {

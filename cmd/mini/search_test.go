@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// A step is one sentence of a story, and what happens in it.
+// A step is one action in a story, with a sentence that describes it.
 type step struct {
 	sentence string
 	do       func(*world)
 }
 
-// play plays a story from its start, so the search needs no way to copy a Lot.
+// play replays a story in a fresh world, which saves the search from having to copy a Lot.
 func play(nodes []string, story []step) *world {
 	w := newWorld(nodes...)
 	for _, s := range story {
@@ -26,7 +26,7 @@ func nextSteps(w *world) (steps []step) {
 	add := func(do func(*world), format string, args ...any) {
 		steps = append(steps, step{fmt.Sprintf(format, args...), do})
 	}
-	plates := []string{"TAXI", "BLUE"}[:min(len(w.changes)+1, 2)] // it does not matter which plate comes first
+	plates := []string{"TAXI", "BLUE"}[:min(len(w.changes)+1, 2)] // by symmetry, the first change needs only one plate
 	for _, node := range w.nodes {
 		for _, plate := range plates {
 			c := Change{Plate: plate, IsExit: slices.Contains(w.plates(node), plate)}
@@ -53,7 +53,8 @@ func nameChange(c Change) string {
 	return "the entry of " + c.Plate
 }
 
-// search tries all stories of up to the given length, breadth first. It tells the first that fails, or returns "".
+// search tries every story of up to length steps. It describes the first that fails, or returns "". The search is
+// breadth-first, so no shorter story fails.
 func search(length int, nodes ...string) string {
 	for queue := [][]step{nil}; len(queue) > 0; queue = queue[1:] {
 		story := queue[0]
@@ -70,7 +71,7 @@ func search(length int, nodes ...string) string {
 	return ""
 }
 
-// tell returns a story as text. It ends with the failure, and with what becomes of it.
+// tell formats a failing story, and adds whether the replicas recover once they have all pulled.
 func tell(story []step, w *world, failure error) string {
 	var text strings.Builder
 	for i, s := range story {
