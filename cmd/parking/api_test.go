@@ -19,22 +19,22 @@ import (
 // offered lists the packages that programs may import.
 var offered = []string{"lot", "lot/crdt", "gates", "node", "node/core", "node/cookie", "node/member"}
 
-// pinned lists the packages that programs need to fill a node.Config, or to name a result. They keep their paths, and
-// the names of the types that programs reach through the offered packages. All other types and packages may move.
+// pinned lists the packages that programs need in order to fill in a node.Config or name a result type. Their import
+// paths are stable, as are the names of the types reachable from the offered packages. Anything else may move.
 var pinned = []string{"node/event", "node/disk", "node/lab/fault", "node/lab/history", "node/lab/verdict", "node/lab/watch"}
 
-// needed lists the names in pinned packages that programs need, although no offered package leads to them.
+// needed lists names in pinned packages that programs need but that aren't reachable from an offered package.
 var needed = []string{"event.On", "disk.Dir", "disk.OpenDir", "disk.Memory", "history.Dir", "history.NewDir", "history.Memory"}
 
 var writeAPI = flag.String("write-api", "", "write the present Go API to testdata/api/`RELEASE`.txt")
 
-// Programs for the releases in testdata/api still compile: nothing that they reach is removed or changed. To add a
-// release, run this in its tree:
+// Programs written for the releases in testdata/api must still compile, so nothing they can reach may be removed or
+// changed. To add a release, run this in its tree:
 //
 //	go test ./cmd/parking -run TestProgramsForReleases -write-api RELEASE
 //
-// The files keep the names of their time. Do not adapt them when a type is renamed or moved. If this test passes in
-// the tree of a new release, its file covers all earlier ones, and you can delete them.
+// Don't update these files when a type is renamed or moved; they record the names as released. If this test passes in a
+// new release's tree, that release's file supersedes the earlier ones, and you can delete them.
 func TestProgramsForReleases(t *testing.T) {
 	present := listAPI(loadPackages(t))
 	if *writeAPI != "" {
@@ -58,7 +58,8 @@ func TestProgramsForReleases(t *testing.T) {
 	}
 }
 
-// Each case replaces text in a small API, and says whether programs break.
+// breaks must flag incompatible changes and allow compatible ones. Each case is a list of old, new pairs to replace in
+// source.
 func TestBreaks(t *testing.T) {
 	const source = `package lot
 		const Max = 4
@@ -114,12 +115,11 @@ func TestBreaks(t *testing.T) {
 	}
 }
 
-// A listing has the members of each package and type that programs reach. It maps "package parking/lot" to the names
-// in this package, and "type parking/lot.Spaces" to the fields and methods of this type. A member has a declaration,
-// such as "field int" or "method func(string) error".
+// A listing describes an API. Its keys are packages ("package parking/lot") and types ("type parking/lot.Spaces"), and
+// each maps its members' names to their declarations, such as "field int" or "method func(string) error".
 type listing map[string]map[string]string
 
-// String returns a paragraph for each package and type, with an indented line for each member.
+// String formats l as in testdata/api: a paragraph per package or type, and an indented line per member.
 func (l listing) String() string {
 	var b strings.Builder
 	for _, owner := range slices.Sorted(maps.Keys(l)) {
@@ -146,14 +146,14 @@ func parseListing(text string) listing {
 	return l
 }
 
-// ownType matches the name of a type of this module in a declaration.
+// ownType matches the qualified name of one of this module's types.
 var ownType = regexp.MustCompile(`\bparking/[\w/]+\.\w+`)
 
-// stronger maps the beginning of a declaration to one that allows programs more.
+// stronger maps a kind of member to one that can replace it without breaking programs.
 var stronger = map[string]string{"promoted-field": "field", "pointer-method": "method"}
 
-// breaks returns what programs for a release can no longer do. It begins at the packages, and ignores the names of
-// types: the successor of a type is the one that stands in its place in a declaration. All these places must agree.
+// breaks returns the incompatible changes between release and present. It walks down from the packages and matches types by
+// position, not by name: a type's successor is whatever takes its place in a declaration, and must be the same everywhere.
 func breaks(release, present listing) (found []string) {
 	successors := make(map[string]string)
 	var compare func(owner, successor string)
@@ -191,7 +191,7 @@ func breaks(release, present listing) (found []string) {
 		}
 	}
 	for _, owner := range owners {
-		if len(found) == 0 && successors[owner] == "" { // a mistake in a file that is not generated
+		if len(found) == 0 && successors[owner] == "" { // only possible in a file edited by hand
 			found = append(found, "no package leads to "+owner)
 		}
 	}

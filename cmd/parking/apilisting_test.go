@@ -30,8 +30,8 @@ func loadPackages(t *testing.T) (offeredPackages, pinnedPackages []*types.Packag
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		exports[fields[0]] = fields[1]
-		// go test caches a result until the test binary changes, or a directory that it has read. The linker leaves unused
-		// methods out of the binary.
+		// Reading the directory invalidates the cached test result when the package changes. The test binary alone
+		// might not change, since the linker drops unused methods.
 		os.ReadDir(fields[2])
 	}
 	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
@@ -48,8 +48,8 @@ func loadPackages(t *testing.T) (offeredPackages, pinnedPackages []*types.Packag
 	return load(offered), load(pinned)
 }
 
-// listAPI lists the exported names of the offered packages, and all types of this module that these lead to. Of the
-// pinned packages, it lists the names of such types, their constants, and the needed names.
+// listAPI lists the offered packages' exported names, and every type in this module that is reachable from them. For
+// pinned packages, it lists only the reachable types, their constants and the names in needed.
 func listAPI(offered, pinned []*types.Package) listing {
 	l := make(listing)
 	for _, p := range offered {
@@ -93,7 +93,7 @@ func (l listing) addPackage(p *types.Package, isWanted func(types.Object) bool) 
 	}
 }
 
-// addType lists the members of a type. Members with a lower-case name describe the type itself.
+// addType lists t's members. Lowercase pseudo-members, such as "underlying", describe the type itself.
 func (l listing) addType(t *types.Named) {
 	owner := "type " + qualified(t)
 	if l[owner] != nil {
@@ -111,7 +111,7 @@ func (l listing) addType(t *types.Named) {
 	case *types.Struct:
 		members["underlying"] = "struct"
 		for _, name := range fieldNames(u, make(map[*types.Struct]bool)) {
-			// The lookup knows which promoted fields are hidden or ambiguous.
+			// LookupFieldOrMethod weeds out promoted fields that are shadowed or ambiguous.
 			if o, path, _ := types.LookupFieldOrMethod(t, true, nil, name); len(path) == 1 && o != nil {
 				members[name] = "field " + l.spell(o.Type())
 			} else if o != nil {
@@ -119,7 +119,7 @@ func (l listing) addType(t *types.Named) {
 			}
 		}
 	case *types.Interface:
-		// Programs implement interfaces, so the list of methods must not grow.
+		// Programs may implement an interface, so even adding a method breaks them.
 		var names []string
 		for m := range u.Methods() {
 			if m.Exported() {
@@ -147,7 +147,7 @@ func (l listing) addType(t *types.Named) {
 	addMethods("method", t)
 }
 
-// fieldNames returns the names of the exported fields of a struct, and of the structs that it embeds.
+// fieldNames returns the exported field names of s and of the structs it embeds.
 func fieldNames(s *types.Struct, seen map[*types.Struct]bool) (names []string) {
 	seen[s] = true
 	for f := range s.Fields() {
@@ -165,11 +165,12 @@ func fieldNames(s *types.Struct, seen map[*types.Struct]bool) (names []string) {
 	return names
 }
 
-// spell writes a type without aliases and the names of parameters. It adds the types of this module that it meets.
+// spell formats t with aliases resolved and parameter names omitted. As a side effect, it adds any of this module's
+// types that t mentions to l.
 func (l listing) spell(t types.Type) string {
 	switch t := types.Unalias(t).(type) {
 	case *types.Basic:
-		return types.Typ[t.Kind()].Name() // byte is uint8
+		return types.Typ[t.Kind()].Name() // normalizes byte to uint8
 	case *types.Named:
 		if strings.HasPrefix(qualified(t), "parking/") {
 			l.addType(t.Origin())

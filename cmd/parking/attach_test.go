@@ -9,7 +9,7 @@ import (
 	"parking/node/discover/dns/dnstest"
 )
 
-// While a node is still looking for other nodes, attach prints a note about that. Then attach runs the command.
+// If the node is still looking for peers, attach must say why it is waiting, and run the command once the node is ready.
 func TestAttachToJoiningNode(t *testing.T) {
 	h := newHost(t)
 	names := dnstest.Start(t)

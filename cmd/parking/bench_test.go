@@ -21,7 +21,7 @@ import (
 	"parking/repl/attach"
 )
 
-// If a signal interrupts bench, it prints the results that it has, ends all its nodes and deletes their files.
+// An interrupted benchmark must print its partial results, stop its nodes and delete their files.
 func TestInterruptedBench(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	temp := testkit.ShortDir(t)
@@ -34,7 +34,7 @@ func TestInterruptedBench(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = bench.Process.Kill() })
 	nodes := awaitNodes(t, filepath.Join(temp, "*"), 3)
-	for _, n := range nodes { // bench counts an entry once each node has reported it
+	for _, n := range nodes { // bench only counts a vehicle once every node has reported it
 		awaitVehicles(t, n.Socket)
 	}
 	if err := bench.Process.Signal(os.Interrupt); err != nil {
@@ -60,7 +60,7 @@ func TestInterruptedBench(t *testing.T) {
 	}
 }
 
-// awaitVehicles waits until the node that listens on the socket has at least 300 vehicles.
+// awaitVehicles waits until the node at socket holds at least 300 vehicles.
 func awaitVehicles(t *testing.T, socket string) {
 	t.Helper()
 	client, err := attach.Dial(t.Context(), socket)
@@ -78,8 +78,7 @@ func awaitVehicles(t *testing.T, socket string) {
 	})
 }
 
-// awaitNodes waits until a runtime directory lists the wanted number of nodes. pattern is a glob that matches
-// only this directory.
+// awaitNodes waits until a runtime directory lists count nodes. The glob pattern must match only that directory.
 func awaitNodes(t *testing.T, pattern string, count int) (found []discover.LiveNode) {
 	t.Helper()
 	testkit.Await(t, fmt.Sprint(count, " nodes run"), func() bool {
@@ -91,7 +90,7 @@ func awaitNodes(t *testing.T, pattern string, count int) (found []discover.LiveN
 	return found
 }
 
-// Every bench command in the documentation has valid flags.
+// Every "parking bench" command in the docs must have valid flags.
 func TestBenchCommandsInDocs(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// installBrowsers writes a script with each of these names to the front of PATH.
+// installBrowsers installs script as a fake browser under each name, at the front of PATH.
 func (h *testHost) installBrowsers(script string, names ...string) {
 	h.t.Helper()
 	for _, name := range names {
@@ -21,7 +21,7 @@ func (h *testHost) installBrowsers(script string, names ...string) {
 	h.env = append(h.env, "PATH="+h.dir+":"+os.Getenv("PATH"))
 }
 
-// awaitLine waits for a complete line in a file of the home directory, and returns the file's contents.
+// awaitLine waits until file, relative to h.dir, ends in a newline, and returns its contents.
 func (h *testHost) awaitLine(file string) string {
 	h.t.Helper()
 	var b []byte
@@ -37,7 +37,7 @@ func TestBrowserVariable(t *testing.T) {
 	h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()
 	h.installBrowsers(`IFS='|'; echo "${0##*/}|$*" >>"$HOME/opened"`, "fox", "my fox", "w3m", "xdg-open", "open")
 	h.env = append(h.env, "BROWSER=fox")
-	base, key, _ := strings.Cut(strings.TrimSpace(h.run("ui", "larry")), "?key=") // a pipe: this must open nothing
+	base, key, _ := strings.Cut(strings.TrimSpace(h.run("ui", "larry")), "?key=") // stdout is a pipe, so no browser may open
 	withTicket := regexp.MustCompile(regexp.QuoteMeta(base) + `[^|\n]+`)
 	for _, c := range []struct{ variables, want string }{
 		{"BROWSER=fox", "fox|URL"},
@@ -60,7 +60,7 @@ func TestBrowserVariable(t *testing.T) {
 	}
 }
 
-// A terminal sends Ctrl-C and its hangup only to processes of its own session.
+// The browser must run in its own Unix session, so that Ctrl-C or closing the terminal doesn't kill it.
 func TestBrowserHasOwnSession(t *testing.T) {
 	h := newHost(t, "BROWSER=fox")
 	h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()

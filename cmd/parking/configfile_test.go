@@ -11,7 +11,7 @@ import (
 	"parking/repl/settings"
 )
 
-// Errors do not quote unknown text from a configuration file, because the text may be a secret of another program.
+// Errors must not quote unrecognized text from a config file, since it could be another program's secret.
 func TestErrorsDoNotQuoteConfigurationFiles(t *testing.T) {
 	h := newHost(t)
 	file := filepath.Join(h.dir, "odd.yaml")
@@ -27,7 +27,8 @@ func TestErrorsDoNotQuoteConfigurationFiles(t *testing.T) {
 	}
 }
 
-// Each setting in the manual, as a variable and in the file, lets each sub-command get past its settings.
+// No documented setting may make a sub-command fail to load its settings, whether it comes from the environment or the
+// config file.
 func TestDocumentedSettingsSuitEachSubCommand(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/configuration.md")
 	if err != nil {

@@ -21,9 +21,9 @@ import (
 	"parking/repl/lab/process"
 )
 
-// Clients write to three nodes without a pause while two of the nodes rotate the cookie, which is the cluster's shared
-// key. Every write must succeed and reach all nodes, and no node may report another as failed. Afterwards a node that
-// starts with the first cookie must fail with an error that mentions the rotation.
+// Rotating the cookie, the cluster's shared key, must not disturb continuous writes: every write must succeed and reach
+// all three nodes, and no node may be reported as failed. Afterwards, a node that starts with the original cookie must
+// be told that it was rotated.
 func TestRotateCookieUnderLoad(t *testing.T) {
 	testkit.NeedsLong(t, "puts nodes under load")
 	exe, err := exec.LookPath("parking")
@@ -206,7 +206,8 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	}
 }
 
-// fingerprintIn returns the fingerprint from the JSON answer of the command "cookie".
+// fingerprintIn extracts the fingerprint from the JSON output of "cookie". It fails the test unless exactly one cookie
+// is accepted.
 func fingerprintIn(t *testing.T, answer string) string {
 	t.Helper()
 	var c struct {

@@ -15,20 +15,21 @@ import (
 	"parking/repl/lab/tab"
 )
 
-// This file opens the entrances for TestEveryEntrance. Behind each, larry and gary run, harry is dead, and the user is at
-// larry's prompt.
+// An entrance is a way for a user to give a node commands, such as its prompt, a script or the live page. This file
+// sets each one up for TestEveryEntrance, always with the same cluster: larry and gary are running, harry is dead, and
+// commands go to larry.
 
-// A seat is an open entrance.
+// A seat is an entrance that is ready for input.
 type seat struct {
-	// enter types a line. Its result returns what the user has seen since.
+	// enter submits a line. Poll seen for the output since then, which may arrive later.
 	enter func(line string) (seen func() string)
-	// running returns the incarnation of each node that runs.
+	// running maps each running node's name to its incarnation.
 	running func() map[string]any
 }
 
 func answered(text string) func() string { return func() string { return text } }
 
-// runningIn returns a seat.running for the runtime directories that match a pattern.
+// runningIn returns a seat.running that lists the runtime directories matching pattern, a glob relative to h.dir.
 func (h *testHost) runningIn(pattern string) func() map[string]any {
 	return func() map[string]any {
 		all := make(map[string]any)
@@ -51,7 +52,7 @@ func (h *testHost) write(name, text string) (path string) {
 	return path
 }
 
-// services starts nodes beside harry, who dies. It returns a seat that lacks enter.
+// services starts the named nodes and harry, then kills harry. The caller must fill in the seat's enter.
 func (h *testHost) services(names ...string) seat {
 	for _, name := range append(names, "harry") {
 		h.serve(name, "--ui", "127.0.0.1:0").awaitReady()
@@ -62,7 +63,7 @@ func (h *testHost) services(names ...string) seat {
 	return s
 }
 
-// atPrompt returns a seat at the prompt in a window.
+// atPrompt waits for larry's prompt in w, and returns a copy of s that types there.
 func (s seat) atPrompt(w *window) seat {
 	w.expectPrompt("larry")
 	s.enter = func(line string) func() string {
@@ -97,7 +98,8 @@ func openSource(h *testHost) seat {
 	return seat{func(line string) func() string { return s.enter("source " + h.write("sourced", line)) }, s.running}
 }
 
-// openScript returns the entrance of attach with the flag -c or -f, or with a pipe.
+// openScript returns an entrance that runs "parking attach" once per line. flag is -c or -f; with any other value, the
+// line is piped in.
 func openScript(flag string) func(h *testHost) seat {
 	return func(h *testHost) seat {
 		s := h.services("larry", "gary")
@@ -116,12 +118,12 @@ func openPageOf(node string) func(h *testHost) seat {
 	return func(h *testHost) seat { return h.services("larry", "gary").atPage(h.visit(node)) }
 }
 
-// demo plays a session whose last step is step, and keeps its nodes.
+// demo plays a session that starts three nodes, kills harry and runs step. The nodes stay up afterwards.
 func (h *testHost) demo(step string, flags ...string) (*window, seat) {
 	file := h.write("entrance.park", "start larry+gary+harry\nkill harry\n"+step)
 	w := h.open(24, append([]string{"demo", file, "--stay", "--pace", "1ms"}, flags...)...)
 	s := seat{running: h.runningIn("parking-*")}
-	h.t.Cleanup(func() { // the nodes are not in the window's process group
+	h.t.Cleanup(func() { // the window's own cleanup would miss the nodes, which aren't in its process group
 		_ = syscall.Kill(-w.shell.Process.Pid, syscall.SIGTERM)
 		testkit.Await(h.t, "the end of the demo", func() bool { return len(s.running()) == 0 })
 	})
@@ -146,8 +148,8 @@ func openDemoPage(h *testHost) seat {
 	return s.atPage(v)
 }
 
-// openSession returns a seat for one line, which is the last step of a session. The step may fail, because otherwise
-// some lines would be rejected before they reach a node.
+// openSession returns a seat that is good for one line, which becomes the last step of a session. The step is marked
+// "?" (may fail), or some lines would be rejected before reaching a node.
 func openSession(h *testHost) seat {
 	running := func() map[string]any { return map[string]any{"larry": true, "gary": true} }
 	enter := func(line string) func() string {
@@ -156,7 +158,7 @@ func openSession(h *testHost) seat {
 		running = func() map[string]any {
 			all := s.running()
 			for name := range all {
-				all[name] = true // no incarnation was known before the line
+				all[name] = true // there is no earlier incarnation to compare with
 			}
 			return all
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// settingsInDocs returns the rows of a table in docs/configuration.md. The first cell of each row is its key.
+// settingsInDocs returns the table rows under heading in docs/configuration.md, keyed by flag.
 func settingsInDocs(t *testing.T, heading string) map[string][]string {
 	t.Helper()
 	b, err := os.ReadFile("../../docs/configuration.md")
@@ -44,7 +44,7 @@ func TestSettingsInDocs(t *testing.T) {
 		for _, name := range settings.SettingNames(flags) {
 			same := ofNode.Lookup(name)
 			if strings.HasSuffix(heading, "serve") && same != nil && same.DefValue == flags.Lookup(name).DefValue {
-				continue // the table of node settings already lists this flag
+				continue // documented under "Node settings"
 			}
 			row := rows["--"+name]
 			if row == nil {
@@ -95,7 +95,7 @@ func TestHelpListsBooleanFlagsWithoutValues(t *testing.T) {
 	}
 }
 
-// In a narrow window, the help texts break between words, and descriptions keep their column.
+// In a narrow window, help must wrap between words and keep descriptions aligned.
 func TestHelpFitsWindow(t *testing.T) {
 	var out strings.Builder
 	for _, args := range [][]string{nil, {"serve"}, {"demo"}, {"bench"}, {"lab"}, {"help", "config"}} {

@@ -11,7 +11,6 @@ import (
 	"parking/repl/settings"
 )
 
-// helpOf returns what --help prints for c.
 func helpOf(t *testing.T, c *cobra.Command) string {
 	t.Helper()
 	var out strings.Builder
@@ -47,7 +46,7 @@ func TestHelpIsGrouped(t *testing.T) {
 	}
 }
 
-// The help lists every sub-command and visible flag exactly once, including new ones that nobody has put in a group.
+// Help must list every sub-command and visible flag exactly once, including new ones that nobody has put in a group.
 func TestHelpOmitsNothing(t *testing.T) {
 	root := rootCommand(newSettings(make(settings.Sources)))
 	root.AddCommand(&cobra.Command{Use: "ungrouped", Short: "a new command", Run: func(*cobra.Command, []string) {}})

@@ -38,7 +38,7 @@ func TestHistory(t *testing.T) {
 	}
 	larry = h.open(24, "--sname", "larry")
 	larry.expectPrompt("larry")
-	larry.send("\x1b[A\x1b[A\x1b[A") // press the Up key three times
+	larry.send("\x1b[A\x1b[A\x1b[A") // Up, three times
 	larry.expect("set spaces 77")
 	larry.send("\r")
 	larry.expect("^ok   spaces 77, for all nodes$")
@@ -53,7 +53,7 @@ func TestHistory(t *testing.T) {
 	tty.expect("this node")
 	tty.expectPrompt("larry")
 	tty.send("history\r")
-	tty.expect("^    4  history$") // after spaces, set spaces 77 and members
+	tty.expect("^    4  history$") // 1 to 3 are "spaces", "set spaces 77" and "members"
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// tmuxHost is a host for tests that run the command lab in the real tmux.
+// tmuxHost is a testHost for running "parking lab" in real tmux, with a private server.
 type tmuxHost struct {
 	*testHost
 	tmuxPath string
@@ -29,7 +29,7 @@ func newTmuxHost(t *testing.T, env ...string) tmuxHost {
 	return h
 }
 
-// tmux runs a tmux command on the tmux server that lab uses.
+// tmux runs a command against the lab's tmux server.
 func (h tmuxHost) tmux(args ...string) (string, error) {
 	cmd := exec.Command(h.tmuxPath, append([]string{"-L", "parking-parking"}, args...)...)
 	cmd.Env = h.env
@@ -37,19 +37,17 @@ func (h tmuxHost) tmux(args ...string) (string, error) {
 	return string(out), err
 }
 
-// awaitPane waits until the text in a tmux pane matches the pattern.
 func (h tmuxHost) awaitPane(pane, pattern string) {
 	h.t.Helper()
 	h.awaitAnswer(pattern, "capture-pane", "-p", "-t", pane)
 }
 
-// awaitTitle waits until the title of a tmux pane matches the pattern.
 func (h tmuxHost) awaitTitle(pane, pattern string) {
 	h.t.Helper()
 	h.awaitAnswer(pattern, "display-message", "-p", "-t", pane, "#{pane_title}")
 }
 
-// awaitAnswer repeats a tmux command until its answer matches the pattern.
+// awaitAnswer repeats a tmux command until its output matches pattern.
 func (h tmuxHost) awaitAnswer(pattern string, command ...string) {
 	h.t.Helper()
 	re, answer := regexp.MustCompile("(?m)"+pattern), ""
@@ -58,11 +56,11 @@ func (h tmuxHost) awaitAnswer(pattern string, command ...string) {
 	}
 }
 
-// These escape sequences switch a terminal to the alternate screen for full-screen programs, and back.
+// Full-screen programs use these sequences to enter and leave the alternate screen.
 const alternateScreen, normalScreen = "\x1b[?1049h", "\x1b[?1049l"
 
-// TestLabInTmux uses the command lab, which runs each node in its own tmux pane. Like a user, the test restarts a node,
-// detaches the terminal and ends the nodes.
+// "parking lab" runs each node in a tmux pane. This test goes through a lab as a user would: restarting a node,
+// detaching and quitting.
 func TestLabInTmux(t *testing.T) {
 	h := newTmuxHost(t)
 	w := h.open(40, "lab", "larry", "gary", "--spaces", "20")
@@ -78,7 +76,7 @@ func TestLabInTmux(t *testing.T) {
 	h.run("attach", "gary", "-c", "heal", "-c", "track_exit X", "-c", "await converged")
 	h.awaitTitle("lab.0", `  0 of 20 taken$`)
 
-	// After a node is killed, its pane keeps the output and says how to start the node again.
+	// A killed node's pane must keep its output and offer a restart.
 	w.send("kill-node\r")
 	h.awaitPane("lab.0", `^larry exited with code 137\. Press Enter to restart or Ctrl-C to close the pane\.`)
 	h.awaitPane("lab.0", `^larry> kill-node$`)
@@ -86,7 +84,7 @@ func TestLabInTmux(t *testing.T) {
 	w.send("\r")
 	h.awaitPane("lab.0", `^joined gary$`)
 
-	// After the terminal is detached, the nodes keep running.
+	// Detaching (Ctrl-B d) must leave the nodes running.
 	w.send("\x02d")
 	w.expect(`^the nodes are still running; use "tmux -L parking-parking attach" to return to them, or "tmux -L parking-parking`)
 	w.expectExit(0)
@@ -97,7 +95,7 @@ func TestLabInTmux(t *testing.T) {
 	again.expect(`^parking: a lab is already open for cluster parking; run "tmux -L parking-parking attach" to return to it`)
 	again.expectExit(1)
 
-	// When the last node ends, the tmux server ends, too.
+	// The tmux server must exit with the last node.
 	for _, pane := range []string{"lab.1", "lab.0"} {
 		if out, err := h.tmux("send-keys", "-t", pane, "quit", "Enter"); err != nil {
 			t.Fatal(out, err)
@@ -106,11 +104,11 @@ func TestLabInTmux(t *testing.T) {
 	testkit.Await(t, "the tmux server ends with its last node", func() bool { _, err := h.tmux("has-session"); return err != nil })
 }
 
-// If a signal ends parking lab or its tmux client, the terminal returns to its normal screen and the nodes keep
-// running.
+// If "parking lab" or its tmux client is signalled, the terminal must return to the normal screen and the nodes must
+// keep running.
 func TestLabSurvivesItsTerminal(t *testing.T) {
 	for what, c := range map[string]struct {
-		signalLab bool // send the signal to parking lab instead of the tmux client
+		signalLab bool // signal "parking lab" rather than the tmux client
 		sig       syscall.Signal
 		code      int
 	}{
@@ -148,7 +146,6 @@ func TestLabSurvivesItsTerminal(t *testing.T) {
 	}
 }
 
-// clientPID returns the process ID of the tmux client that shows the lab.
 func (h tmuxHost) clientPID() int {
 	h.t.Helper()
 	out, err := h.tmux("list-clients", "-F", "#{client_pid}")
@@ -158,7 +155,6 @@ func (h tmuxHost) clientPID() int {
 	return mustAtoi(h.t, out)
 }
 
-// mustAtoi parses a decimal number, which may have spaces around it.
 func mustAtoi(t *testing.T, text string) int {
 	t.Helper()
 	n, err := strconv.Atoi(strings.TrimSpace(text))
@@ -179,7 +175,7 @@ func TestLabWithUnknownTerminal(t *testing.T) {
 	}
 }
 
-// lab passes the cookie to the nodes unchanged, even if the cookie has characters with a special meaning in tmux.
+// The cookie must reach the nodes intact, even if it contains characters that are special to tmux.
 func TestLabInsideTmuxPassesCookie(t *testing.T) {
 	const cookie = "~/it's \"$HOME\" #{pid}\\; é%"
 	h := newTmuxHost(t)
@@ -196,7 +192,8 @@ func TestLabInsideTmuxPassesCookie(t *testing.T) {
 	h.run("--sname", "moe", "--cookie", cookie, "-c", "await members 3")
 }
 
-// userConfig is a tmux.conf with a key, a colour, and many settings that a lab must not follow.
+// userConfig is a tmux.conf with a custom prefix key and colour, which a lab should honour, and many settings that it
+// must not.
 const userConfig = `
 set -g prefix C-a
 set -g status-style bg=red
@@ -222,7 +219,6 @@ func (h tmuxHost) writeConfig(text string) {
 	}
 }
 
-// mustTmux runs a tmux command that must succeed, and returns its output.
 func (h tmuxHost) mustTmux(args ...string) string {
 	h.t.Helper()
 	out, err := h.tmux(args...)
@@ -232,8 +228,9 @@ func (h tmuxHost) mustTmux(args ...string) string {
 	return out
 }
 
-// checkNodesOfLab checks that the window has only the panes of larry and gary, that they get keys one by one, and that
-// no variable of tmux reaches the nodes, also after a restart. Then it ends the nodes.
+// checkNodesOfLab checks that userConfig hasn't affected the lab in window. There must be only larry's and gary's
+// panes, keys must go to one pane at a time, and tmux's environment must not reach the nodes, even after a restart. It
+// finishes by quitting both nodes.
 func (h tmuxHost) checkNodesOfLab(window string) {
 	h.t.Helper()
 	larry, gary := window+".1", window+".2"
@@ -252,7 +249,8 @@ func (h tmuxHost) checkNodesOfLab(window string) {
 	}
 }
 
-// The lab's own server has the user's keys and colours, but begins and ends with the nodes.
+// The lab's own tmux server must use the user's keys and colours, but live exactly as long as the nodes, whatever
+// tmux.conf says.
 func TestLabWithUserConfig(t *testing.T) {
 	h := newTmuxHost(t)
 	h.writeConfig(userConfig + "set -g destroy-unattached on\nset -s exit-unattached on\nset-hook -g client-detached kill-server\n")
@@ -267,7 +265,8 @@ func TestLabWithUserConfig(t *testing.T) {
 	testkit.Await(t, "the tmux server ends with its last node", func() bool { _, err := h.tmux("show-options", "-s"); return err != nil })
 }
 
-// In the user's server, the lab changes only its own window. Its nodes have no variable that the shell has unset.
+// Inside the user's tmux server, a lab must change only its own window. Variables that are set in tmux but not in the
+// shell must not reach the nodes.
 func TestLabInsideUserTmux(t *testing.T) {
 	h := newTmuxHost(t)
 	h.writeConfig(userConfig)
@@ -291,8 +290,8 @@ func TestLabInsideUserTmux(t *testing.T) {
 	h.awaitAnswer(`\A1\n\z`, "list-windows", "-a", "-F", "#{window_index}")
 }
 
-// When a node is paused, its shell takes over the terminal. The command resume continues the node in the background.
-// Then the shell command fg shows the prompt of the node again.
+// Pausing a node hands its terminal back to the shell, so "resume" continues it in the background. "fg" must then bring
+// back a working prompt.
 func TestResumedNodeReturnsToForeground(t *testing.T) {
 	bash := testkit.NeedsProgram(t, "bash", "-c", ":") // unlike sh, it restores the terminal's modes
 	h := newTmuxHost(t, "PS1=shell$ ")

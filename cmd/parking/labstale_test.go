@@ -46,7 +46,8 @@ func TestLabWithStaleTmuxVariable(t *testing.T) {
 	}
 }
 
-// Inside tmux, lab exits at once, and go run then deletes the program.
+// Inside tmux, "parking lab" exits immediately, and "go run" then deletes the binary. Restarting a node is impossible
+// after that, so the error must suggest "go build".
 func TestLabAfterGoRun(t *testing.T) {
 	h := newTmuxHost(t)
 	installed, err := exec.LookPath("parking")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Of two services without --data, only the one that leaves last logs that the lot is gone.
+// Without --data, the last node to leave must warn that the lot is gone. A node that leaves earlier must not.
 func TestLastServiceLogsLoss(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--profile", "laptop").awaitReady()

@@ -10,8 +10,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A node whose files were removed is reported as running. If a newer node takes its name, both say so, and the older one
-// returns when the newer one exits.
+// Logging out can delete the runtime directory under a running node, which must still be reported as running. If a
+// newer node takes its name, both must warn, and the older one must become reachable again when the newer one exits.
 func TestNodeAfterLogout(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	dir := filepath.Join(h.dir, "run")
@@ -47,7 +47,7 @@ func TestNodeAfterLogout(t *testing.T) {
 	h.run("attach", "larry", "-c", "await vehicle ONE")
 }
 
-// A prefix doesn't mistake a newer node for the member whose name it took after a logout.
+// A command prefixed with "larry>" must not go to an unrelated node that took larry's name after a logout.
 func TestPrefixAfterLogout(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	dir := filepath.Join(h.dir, "run")

@@ -25,13 +25,19 @@ import (
 	"parking/repl/prompt"
 )
 
-// TestMain makes the test binary run as the program parking if a test starts it under that name. Eight tests run at
-// once, because they mostly wait for the processes that they start.
+// TestMain puts the test binary on PATH as "parking", so tests can run the program without building it. Eight tests run
+// in parallel, since they mostly wait for child processes.
+//
+// A test can adjust the program by setting these variables in its environment:
+//
+//	TEST_NO_NODE     "parking lab" doesn't wait for its first node
+//	TEST_QUIT_DELAY  keep the delay before a quit that would lose the lot
+//	TEST_NO_POLLING  line editing fails, as if the terminal couldn't be polled
 func TestMain(m *testing.M) {
 	testkit.SetParallel(8)
 	testscript.Main(m, map[string]func(){
 		"parking": func() {
-			if os.Getenv("TEST_NO_NODE") != "" { // the fake tmux starts no nodes, so lab must not wait for them
+			if os.Getenv("TEST_NO_NODE") != "" { // the fake tmux starts no nodes to wait for
 				tmux.FirstNodeTimeout = 0
 			}
 			if os.Getenv("TEST_QUIT_DELAY") == "" {
@@ -47,31 +53,30 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// stopIgnoringHangup makes sure that SIGHUP ends the processes that a test starts. Otherwise these processes would
-// ignore SIGHUP if nohup runs the tests.
+// stopIgnoringHangup keeps child processes from inheriting an ignored SIGHUP, as they would if the tests ran under nohup.
 func stopIgnoringHangup() {
 	if signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
 }
 
-// TestScripts runs the scripts in testdata. Each script has its own home directory, runtime directory and nodes. A
-// script can use these commands in addition to the standard commands of testscript:
+// TestScripts runs the scripts in testdata, the easiest place to test anything that doesn't need a terminal. Each has
+// its own home directory, runtime directory and nodes. Besides testscript's standard commands, a script can use:
 //
-//	exits CODE COMMAND...   run a command, which must end with this exit code
-//	node NAME [FLAG...]     start a node whose standard input stays open, and wait until it is ready
-//	starting NAME [FLAG...] start a node in the same way, but do not wait until it is ready
-//	prints NAME REGEXP      wait until the standard error of the node matches; with !, it must not match so far
-//	signal SIGNAL NAME      send a signal to the node
-//	ended NAME CODE         wait until the node has ended with this exit code
-//	removed GLOB            wait until no file name matches
-//	addresses IP...         skip the script unless this computer has these addresses
+//	exits CODE COMMAND...    run a program and check its exit code
+//	node NAME [FLAG...]      start a node, keep its stdin open, and wait until it is ready
+//	starting NAME [FLAG...]  like node, but don't wait
+//	prints NAME REGEXP       wait until the node's stderr matches; with !, check that it hasn't yet
+//	signal SIGNAL NAME       send the node a signal, such as TERM
+//	ended NAME CODE          wait for the node to exit with CODE (128+N if killed by signal N)
+//	removed GLOB             wait until no file matches
+//	addresses IP...          skip the script unless this machine has these addresses
 //
-// The condition [long] holds with -tags long.
+// The condition [long] is true under -tags long.
 //
-// $NAMESERVER is the address of a DNS server. There, lot.test has the addresses 127.0.0.2 and 127.0.0.3, and
-// _gossip._tcp.lot.test has an SRV record with the port $PORT for each address. No process listens on $PORT when a
-// script starts.
+// $NAMESERVER is the address of a fake DNS server. It resolves lot.test to 127.0.0.2 and 127.0.0.3, and
+// _gossip._tcp.lot.test to an SRV record for each, with port $PORT. That port starts out free, but the scripts share it
+// and run in parallel, so only one may listen on it.
 func TestScripts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -109,13 +114,13 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// freePort returns a port that stays free for this test.
+// freePort reserves a port until the test ends.
 func freePort(t *testing.T) string {
 	t.Helper()
 	return strconv.Itoa(testkit.ReservePorts(t))
 }
 
-// scriptKey is the key under which the environment of a testscript stores its *script.
+// scriptKey is the key for the *script in testscript.Env.Values.
 type scriptKey struct{}
 
 // script holds the nodes that a test script has started, by name.
@@ -124,7 +129,7 @@ type script struct {
 	nodes map[string]*runningNode
 }
 
-// runningNode is a node whose standard input stays open without any input.
+// runningNode is a node whose stdin is held open, so that it doesn't exit at EOF.
 type runningNode struct {
 	*testkit.Process
 	input io.Closer

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// listen occupies a port of the loopback address until the test ends.
+// listen occupies a loopback port until the test ends.
 func listen(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -21,7 +21,7 @@ func listen(t *testing.T) net.Listener {
 	return l
 }
 
-// forward returns an address whose connections lead to another one, as a published port of a container does.
+// forward starts a TCP proxy to the given address, like a container's published port, and returns the proxy's address.
 func forward(t *testing.T, to string) string {
 	t.Helper()
 	l := listen(t)
@@ -43,7 +43,8 @@ func forward(t *testing.T, to string) string {
 	return l.Addr().String()
 }
 
-// A whole class can share one command line: it starts the first node as well as the later ones.
+// The same --join address must work for the first node, whose own address it is, and for later ones, so that a whole
+// class can share a command line.
 func TestNamelessNodeJoinsOwnAddress(t *testing.T) {
 	h, port := newHost(t), freePort(t)
 	own := "127.0.0.1:" + port
@@ -62,7 +63,7 @@ func TestNamelessNodeJoinsOwnAddress(t *testing.T) {
 	}
 }
 
-// A node that has to wait for --join first reports what would keep it from starting afterwards.
+// A node without --sname must report unusable flags up front, not after waiting for --join to respond.
 func TestNamelessNodeChecksFlagsBeforeWaiting(t *testing.T) {
 	h, busy := newHost(t), listen(t).Addr().String()
 	file := filepath.Join(h.dir, "file")

@@ -46,7 +46,7 @@ func TestGreeting(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// An audience may see a terminal. So it shows the key of the live page only on request, and then with a warning.
+// The terminal may be on a projector, so the live page's key must appear only on request, and with a warning.
 func TestKeyOnlyOnRequest(t *testing.T) {
 	const warning = `^warning: this link controls every node, so keep it off shared screens\s+http://\S+\?key=\w+$`
 	h := newHost(t)
@@ -62,8 +62,8 @@ func TestKeyOnlyOnRequest(t *testing.T) {
 	gary.expect(`^live page http://\S+\?key=\w+\s+This link controls every node, so keep it off shared screens\.$`)
 }
 
-// The command serve runs a node without a prompt. The node needs a runtime directory, but no home directory and no
-// terminal. It logs its events as JSON, and leaves the cluster after SIGTERM.
+// "parking serve" must work without a home directory or terminal, serve probes and metrics, log its events as JSON, and
+// leave the cluster on SIGTERM.
 func TestServe(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--gates", "2").awaitReady()
@@ -77,7 +77,7 @@ func TestServe(t *testing.T) {
 	if code, _ := larry.probe("/debug/pprof/"); code != 404 {
 		t.Errorf("profiles without --pprof: %d", code)
 	}
-	if out := h.run("attach", "-c", "members"); !strings.Contains(out, "larry") { // without a name, attach uses the only node
+	if out := h.run("attach", "-c", "members"); !strings.Contains(out, "larry") { // the name is optional when there is only one node
 		t.Errorf("members answers %q", out)
 	}
 	gary := h.serve("gary", "--pprof").awaitReady()
@@ -107,7 +107,7 @@ func TestServe(t *testing.T) {
 	}
 }
 
-// serve does not read standard input. It keeps running after SIGHUP if nohup started it, and ends after SIGINT.
+// "parking serve" must leave stdin unread, survive SIGHUP under nohup, and exit on SIGINT.
 func TestServeSignals(t *testing.T) {
 	h := newHost(t)
 	c := exec.Command("sh", "-c", `trap '' HUP; exec parking serve --sname larry --metrics off --log-format json`)
@@ -134,7 +134,7 @@ func TestServeSignals(t *testing.T) {
 	in.Close()
 }
 
-// A node that cannot start logs one line that says why, in the configured log format.
+// A node that can't start must say why in a single line, in the configured log format.
 func TestServeErrors(t *testing.T) {
 	const inUse = `127\.0\.0\.1:\d+ is already in use; choose another port, or pass `
 	h := newHost(t)

@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The prompt starts the pager only for the command "read", and only if the answer is longer than the screen.
+// "read" must use the pager only if its output overflows the screen, and "help" must not use it at all.
 func TestPaging(t *testing.T) {
 	h := newHost(t, "PAGER=sed s/^/PAGED/")
 	var fill strings.Builder
@@ -36,7 +36,7 @@ func TestPaging(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// While the pager runs, it receives all keys instead of the prompt.
+// The prompt must not steal keystrokes from the pager.
 func TestPagerReadsKeys(t *testing.T) {
 	h := newHost(t)
 	script := filepath.Join(h.dir, "pager")
@@ -63,8 +63,8 @@ func TestPagerReadsKeys(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// After a long answer, the prompt shows the first lines of the answer again, because they matter most. Otherwise the
-// user might not see these lines, because the answer has scrolled or the pager has cleared the screen.
+// The first lines of a long answer matter most, but they scroll away or are cleared by the pager, so the prompt must
+// repeat them.
 func TestStartOfLongAnswerStaysVisible(t *testing.T) {
 	for _, c := range []struct{ name, pager, wantScreen string }{
 		{"with a pager", "cat >/dev/null", `^crdt on larry .* 30 of 100 taken$\s+PLATE .*^ CAR\d+ .*^ \.\.\. and 15 more lines$\s+larry> $`},

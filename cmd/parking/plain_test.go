@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The prompt writes no escape sequences to a terminal that does not support them.
+// With TERM=dumb, the prompt must work without writing any escape sequences.
 func TestDumbTerminal(t *testing.T) {
 	h := newHost(t, "TERM=dumb")
 	larry := h.open(24, "--sname", "larry")
@@ -26,7 +26,7 @@ func TestDumbTerminal(t *testing.T) {
 	larry.send("frobnicate\r")
 	larry.expect("^error: unknown command frobnicate; ")
 	larry.expectPrompt("larry")
-	larry.send("watch 50ms spaces\r") // the first answer shows that the node has read the line
+	larry.send("watch 50ms spaces\r") // its output proves that the line was read before Ctrl-C
 	larry.expect("^100 spaces: 1 taken, 99 free$")
 	larry.send("\x03")
 	larry.expectPrompt("larry")
@@ -46,8 +46,8 @@ func TestDumbTerminal(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// An error is wrapped to the window, even as the first command. That width must not stick to the plain prompt, which never
-// measures it for answers.
+// An error must be wrapped to the window, even for the very first command. The plain prompt doesn't wrap other output,
+// so that width must not carry over.
 func TestTypoWrapsOnlyItsOwnError(t *testing.T) {
 	const typo = "track_entry \"unclosed quote\r"
 	for _, term := range []string{"xterm", "dumb"} {
@@ -67,7 +67,7 @@ func TestTypoWrapsOnlyItsOwnError(t *testing.T) {
 	}
 }
 
-// If the operating system cannot poll the terminal, the prompt works without line editing.
+// If the OS can't poll the terminal, the prompt must fall back to working without line editing.
 func TestPromptWithoutDeadlines(t *testing.T) {
 	h := newHost(t, "TEST_NO_POLLING=1")
 	larry := h.open(24, "--sname", "larry")
@@ -79,8 +79,8 @@ func TestPromptWithoutDeadlines(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// macOS cannot poll /dev/tty. To get the same failure on Linux, the test mounts a regular file over /dev/tty, because
-// Linux cannot poll regular files. The second test case also mounts the file over the real device of the terminal.
+// The prompt must work where /dev/tty can't be polled, as on macOS. Linux can't poll regular files, so the test mounts
+// one over /dev/tty. Line editing must survive unless the terminal's real device is covered too.
 func TestTerminalWithoutPolling(t *testing.T) {
 	testkit.NeedsCommand(t, "the right to mount a file",
 		exec.Command("unshare", "--map-root-user", "--mount", "mount", "--bind", "plain_test.go", "/dev/tty"))

@@ -9,8 +9,8 @@ import (
 	"parking/node/discover/dns/dnstest"
 )
 
-// While a node joins or leaves, /readyz answers that the node is not ready, and gives the reason. /livez reports a
-// joining node and an isolated node as alive.
+// While a node is joining or leaving, /readyz must fail and say why. /livez must succeed even while it is joining or
+// isolated.
 func TestProbes(t *testing.T) {
 	h := newHost(t)
 	names, port := dnstest.Start(t), freePort(t)
@@ -39,7 +39,7 @@ func TestProbes(t *testing.T) {
 	larry.expectProbe("/livez", 200, "ok")
 	gary.expectProbe("/livez", 200, "ok")
 	h.run("attach", "larry", "-c", "heal", "-c", "await members 2 20s")
-	// If gary saw no other member, he would end at once, and no probe would get the answer "leaving".
+	// A lone node exits immediately, too fast for a probe to see "leaving", so wait until gary sees larry again.
 	h.run("attach", "gary", "-c", "await members 2 20s")
 
 	says := gary.watchReadiness()
@@ -49,11 +49,11 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// A node with --join is not ready while none of the --join addresses answers. It becomes ready once it has connected to
-// any other node.
+// A node must not be ready while none of its --join addresses responds, but contact with any other node is enough to
+// make it ready.
 func TestProbesWithoutPeers(t *testing.T) {
 	h := newHost(t)
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections, and never answers
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but never responds
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func TestEventsAboveLine(t *testing.T) {
 	h.run("--sname", "gary", "-c", "track_entry THEIRS 2", "-c", "await converged")
 	larry.expect(`  \+ gary joined +2 nodes\n`)
 	larry.expect(`  > THEIRS came by gate 2 +gary\n`)
-	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // events that come together appear together above the line
+	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the line is redrawn only after a burst of events
 	larry.send(" 1\r")
 	larry.expect(`^ok   98 of 100 spaces free$`)
 	larry.send("events off\r")
@@ -42,7 +42,7 @@ func TestEventsAboveLine(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// The notes that a node writes to standard error appear above the line that the user is typing.
+// Notes on stderr must appear above the line being typed.
 func TestNoticesAboveLine(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry", "--join", "127.0.0.1:1")
@@ -89,7 +89,7 @@ func TestNoColor(t *testing.T) {
 	}
 }
 
-// Tab completes a command or a plate, at the prompt of a node and at the prompt of attach.
+// Tab must complete commands and plates, both locally and through attach.
 func TestTabCompletesWord(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry")
@@ -108,8 +108,7 @@ func TestTabCompletesWord(t *testing.T) {
 	}
 }
 
-// Completion suggests names and values from the current state of the node, at the prompt of the node and at the prompt
-// of attach.
+// Completions must reflect the node's current state, both locally and through attach.
 func TestCompletion(t *testing.T) {
 	for _, attached := range []bool{false, true} {
 		t.Run(fmt.Sprintf("attached %v", attached), func(t *testing.T) {
@@ -153,7 +152,7 @@ func TestCompletion(t *testing.T) {
 				w.expectPrompt("larry")
 			}
 			w.expectMenu("track_exit \"A", `ABC 123"`)
-			w.expectMenu("\t", `track_exit "ABC 123" .*1 +running on larry`) // Tab inserts the plate and then suggests gates
+			w.expectMenu("\t", `track_exit "ABC 123" .*1 +running on larry`) // Tab inserts the plate, then offers gates
 			w.send("\r")
 			w.expect("^ok   77 of 77 spaces free$")
 			w.send("quit\r")
@@ -166,8 +165,8 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// expectMenu types keys and waits until the completion menu matches a pattern. If the node answers too slowly, the
-// prompt of attach does not show a menu for a second. Therefore expectMenu types further keys until the menu appears.
+// expectMenu types keys and waits for a completion menu that matches menu. It retries with more keystrokes, because
+// attach suspends completion for a second if the node is slow to reply.
 func (w *window) expectMenu(typed, menu string) {
 	w.t.Helper()
 	re := regexp.MustCompile("(?s)" + menu)
@@ -188,8 +187,8 @@ func (w *window) expectMenu(typed, menu string) {
 	w.t.Fatalf("after %q no menu has %q:\n%s", typed, menu, w.text()[from:])
 }
 
-// A user can type while the prompt receives a hundred events per second and shows their number above the line, both at
-// the prompt of a node and at the prompt of attach.
+// A hundred events per second must not garble the line being typed, locally or through attach. The prompt may summarize
+// events, but must not split or repeat them.
 func TestTypingDuringEvents(t *testing.T) {
 	whole := regexp.MustCompile(`\d\d:\d\d:\d\d\.\d{3}  > (CAR\d+) came by gate 1 +gary\n`)
 	const typing, perSecond, characters = 10 * time.Second, 100, 200
@@ -244,12 +243,12 @@ func TestTypingDuringEvents(t *testing.T) {
 				t.Errorf("the event of %s appears %d times", plate, n)
 			}
 		}
-		countedOnly := 0 // events without a line of their own
+		countedOnly := 0 // events that were only summarized
 		for _, m := range regexp.MustCompile(`(\d+) events? not shown|caught up: (\d+) vehicles? came|\+(\d+) vehicles? by gary`).FindAllStringSubmatch(w.text(), -1) {
 			n, _ := strconv.Atoi(m[1] + m[2] + m[3])
 			countedOnly += n
 		}
-		if end == "left" && len(shown)+countedOnly < events*9/10 { // if gary failed instead of leaving, some events are lost
+		if end == "left" && len(shown)+countedOnly < events*9/10 { // a failure, unlike a leave, can lose events
 			t.Errorf("of %d events the prompt has shown %d and counted %d", events, len(shown), countedOnly)
 		}
 		w.send("quit\r")
@@ -257,7 +256,6 @@ func TestTypingDuringEvents(t *testing.T) {
 	}
 }
 
-// startWithPipe starts parking with a pipe as its standard input.
 func (h *testHost) startWithPipe(args ...string) (*exec.Cmd, io.WriteCloser) {
 	h.t.Helper()
 	cmd := exec.Command("parking", args...)
@@ -273,7 +271,7 @@ func (h *testHost) startWithPipe(args ...string) (*exec.Cmd, io.WriteCloser) {
 	return cmd, in
 }
 
-// A reader can start the nodes of the README, and paste its sessions at the prompt of one node, as the page shows them.
+// The README's sessions must work when pasted verbatim into one node's prompt.
 func TestPasteReadme(t *testing.T) {
 	page, err := os.ReadFile("../../README.md")
 	if err != nil {
@@ -306,8 +304,8 @@ func TestPasteReadme(t *testing.T) {
 	}
 }
 
-// At larry's prompt, "gary>" moves the prompt to gary. quit, Ctrl-D and the death of gary move it back, and end neither
-// larry nor its prompt.
+// "gary>" must move larry's prompt to gary. "quit", Ctrl-D, "larry>" and gary's death must each bring it back without
+// stopping larry.
 func TestPromptMovesToAnotherNode(t *testing.T) {
 	h := newHost(t)
 	larry, gary := h.open(40, "--sname", "larry"), h.open(24, "--sname", "gary")
@@ -332,7 +330,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// A lesson ends with a shell command, so that may be the first thing typed at the prompt below it.
+// A lesson ends with a shell command, which learners may type at the prompt by mistake. The error must point them to a shell.
 func TestShellCommandAtPrompt(t *testing.T) {
 	larry := newHost(t).open(24, "--sname", "larry")
 	larry.expectPrompt("larry")

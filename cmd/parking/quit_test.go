@@ -9,8 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// At the last node, quit and Ctrl-D say that the lot ends, and leave time to press Ctrl-C. A saved lot needs no such
-// time.
+// Quitting the last node must warn that the lot will be lost and leave time for Ctrl-C, unless the lot has been saved.
 func TestQuitAtLastNode(t *testing.T) {
 	for name, keys := range map[string]string{"quit": "quit\r", "Ctrl-D": "\x04"} {
 		t.Run(name, func(t *testing.T) {
@@ -48,7 +47,7 @@ func TestSignalAfterCancelledQuit(t *testing.T) {
 	larry.expectExit(128 + int(syscall.SIGTERM))
 }
 
-// The prompt cannot warn before it quits, because it still lists the other side of the cut as alive.
+// Quitting behind a cut must warn of possible data loss, even though the other side is still listed as alive.
 func TestQuitBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits for the timeouts of a leave")
 	h := newHost(t)
@@ -66,7 +65,8 @@ func TestQuitBehindCut(t *testing.T) {
 	gary.expectExit(0)
 }
 
-// gary has listed larry as failed, and has claimed its gates. The lot ends with gary only if larry is really gone.
+// Behind a cut, gary sees larry as failed and takes over its gates. On quitting, gary must claim to be the last node
+// only if larry's copy of the lot is really gone.
 func TestQuitAloneBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -101,7 +101,8 @@ func TestQuitAloneBehindCut(t *testing.T) {
 	}
 }
 
-// Under raft, a voter's name doesn't vouch for its log, but one member that has everything is enough.
+// Under Raft, a restarted voter keeps its name but not its log, so it must not count as a copy of the lot. One
+// up-to-date member is enough, though.
 func TestQuitBehindCutWithLostVoters(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for name, lost := range map[string][]string{"one killed": {"harry"}, "two restarted": {"harry", "larry"}} {
@@ -140,7 +141,8 @@ func TestQuitBehindCutWithLostVoters(t *testing.T) {
 	}
 }
 
-// A frozen member is no copy, although it is still listed as alive. A signal leaves no time for Ctrl-C, but is reported too.
+// A frozen member is still listed as alive, but must not count as a copy of the lot. The last node must warn exactly
+// once, whether it quits or is signalled.
 func TestQuitBesideFrozenMember(t *testing.T) {
 	for how, want := range map[string]string{
 		"quit":   `larry is the last node\. The lot \(1 vehicle\) will be lost when it exits`,

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// If somebody removes the files of a running node, the node restores them. Then attach finds the node again, and no
-// other node can start under its name.
+// A node must recreate its runtime files if they are deleted, so that attach can find it and its name stays reserved.
 func TestRemovedFilesAreRestored(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry").awaitReady()

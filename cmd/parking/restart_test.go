@@ -12,7 +12,7 @@ import (
 	"parking/repl/settings"
 )
 
-// expectRefusal runs a command on a node, and checks that the command fails with this error.
+// expectRefusal runs line on the named node, and expects it to fail with output matching want.
 func (h *testHost) expectRefusal(name, line, want string) {
 	h.t.Helper()
 	w := h.open(24, "attach", name, "-c", line)
@@ -20,11 +20,9 @@ func (h *testHost) expectRefusal(name, line, want string) {
 	w.expectExit(1)
 }
 
-// pidPattern finds the process ID in the JSON answer of the command "status".
 var pidPattern = regexp.MustCompile(`"pid": ?([0-9]+)`)
 
-// In a lab, where each node has its own tmux pane, the command restart starts another node again in its pane and with
-// the same flags. It works for a running, a paused and a killed node.
+// In a lab, "restart" must relaunch another node with its original settings, whether that node is running, paused or dead.
 func TestRestartInLab(t *testing.T) {
 	h := newTmuxHost(t, "PARKING_SPACES=7")
 	w := h.open(40, "lab", "larry", "gary", "--gates", "2", "--ack", "0")
@@ -36,7 +34,7 @@ func TestRestartInLab(t *testing.T) {
 		if out := h.run("attach", "larry", "-c", "restart gary"); !strings.Contains(out, "gary starts again") {
 			t.Errorf("%s: restart answered %q", why, out)
 		}
-		// larry answers before gary's new process runs, and may still list the old process as alive.
+		// "restart" returns before the new process is up, and larry may still list the old one as alive.
 		awaitNodes(t, filepath.Join(h.dir, "run"), 2)
 		h.run("attach", "larry", "-c", "await members 2 10s")
 		h.run("attach", "gary", "-c", "await members 2 10s")
@@ -58,7 +56,7 @@ func TestRestartInLab(t *testing.T) {
 	h.expectRefusal("larry", "restart bob", "bob was not started by the lab of larry")
 }
 
-// Outside a lab, restart fails and prints the command that starts the node.
+// Outside a lab, "restart" must fail and explain why.
 func TestRestartOutsideLab(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry")
@@ -77,8 +75,7 @@ func TestRestartOutsideLab(t *testing.T) {
 	}
 }
 
-// runPasted runs a command line as if the user had pasted it into another terminal: in another directory, and without
-// the PARKING_ variables of this test.
+// runPasted runs line as if pasted into another terminal: in a different directory, without the test's PARKING_ variables.
 func (h *testHost) runPasted(line string) string {
 	h.t.Helper()
 	cmd := exec.Command("sh", "-c", line)
@@ -95,7 +92,7 @@ func (h *testHost) runPasted(line string) string {
 	return string(out)
 }
 
-// A node prints commands that start another node. They must work with any settings of the first node.
+// The commands that a node suggests for starting another must work when pasted, whatever its own flags were.
 func TestPrintedStartCommandsWork(t *testing.T) {
 	for name, flags := range map[string][]string{
 		"a typed cookie":  {"--cookie", "it's"},
@@ -131,8 +128,7 @@ func TestPrintedStartCommandsWork(t *testing.T) {
 	}
 }
 
-// The start command that a node prints also works if the cookie comes from an environment variable, or if a rotation
-// has replaced the cookie.
+// The suggested start command must also work if the cookie came from the environment or has been rotated.
 func TestPrintedStartCommandsHaveCookie(t *testing.T) {
 	h := newHost(t, "PARKING_COOKIE=old")
 	larry := h.open(24, "--sname", "larry")

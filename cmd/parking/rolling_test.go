@@ -22,9 +22,8 @@ import (
 	"parking/repl/attach"
 )
 
-// TestRollingRestart restarts three nodes under load, one after another. No acknowledged change may get lost. A leaving
-// node must report that it is not ready before its gates move to other nodes. A new node must not report that it is
-// ready before it has all earlier changes.
+// A rolling restart under load must not lose an acknowledged change. A leaving node must stop reporting ready before
+// its gates move, and its replacement must not report ready until it has caught up.
 func TestRollingRestart(t *testing.T) {
 	h := newHost(t)
 	names := []string{"larry", "gary", "harry"}
@@ -62,7 +61,6 @@ func TestRollingRestart(t *testing.T) {
 		if !strings.Contains(s.Log.String(), `"msg":"left"`) {
 			t.Errorf("%s did not log that it left", name)
 		}
-		// The other nodes stay ready.
 		for _, other := range names {
 			if other != name {
 				services[other].expectProbe("/readyz", 200, "ok")
@@ -108,14 +106,14 @@ func TestRollingRestart(t *testing.T) {
 		t.Errorf("the verdict is %+v", report)
 	}
 	for _, c := range report.Checks {
-		if c.Name == "gates" { // only for the log; tests in virtual time check how long a gate has no owner
+		if c.Name == "gates" { // only logged; gate downtime is tested in virtual time
 			t.Logf("%d acknowledged changes; gates %s: %s", total, c.Word, c.Text)
 		}
 	}
 }
 
-// recordVehicles records vehicles at a node until ctx ends, alternately with the commands track_entry and gate. It
-// connects again after a restart of the node, and adds the plates of acknowledged vehicles to acked.
+// recordVehicles enters vehicles at the named node until ctx is done, alternating between "track_entry" and "gate", and
+// reconnecting after restarts. It adds acknowledged plates to acked.
 func (h *testHost) recordVehicles(ctx context.Context, name string, acked *plateList) {
 	dir := filepath.Join(h.dir, "run")
 	for n := 0; ctx.Err() == nil; {
@@ -150,7 +148,7 @@ func (h *testHost) recordVehicles(ctx context.Context, name string, acked *plate
 	}
 }
 
-// plateList is a list of number plates that is safe for concurrent use.
+// plateList is safe for concurrent use.
 type plateList struct {
 	mu  sync.Mutex
 	all []string
@@ -168,8 +166,8 @@ func (w *plateList) plates() []string {
 	return slices.Clone(w.all)
 }
 
-// gatesMovedAt waits until a node logs that it has taken over gates for the given reason, for example "larry left". It
-// returns the time of the first such log line.
+// gatesMovedAt waits for a node to log that gates moved for the given reason, such as "larry left", and returns the
+// earliest such time.
 func (h *testHost) gatesMovedAt(services map[string]*service, why string) (first time.Time) {
 	h.t.Helper()
 	for late := time.Now().Add(testkit.Patience); first.IsZero(); time.Sleep(5 * time.Millisecond) {
@@ -194,7 +192,6 @@ func (h *testHost) gatesMovedAt(services map[string]*service, why string) (first
 	return first
 }
 
-// missingPlates returns the plates that the named node does not list.
 func (h *testHost) missingPlates(name string, plates []string) (missing []string) {
 	h.t.Helper()
 	var doc struct{ Vehicles []struct{ Plate string } }
@@ -213,7 +210,6 @@ func (h *testHost) missingPlates(name string, plates []string) (missing []string
 	return missing
 }
 
-// dial connects to the node with this name in the runtime directory dir.
 func (h *testHost) dial(ctx context.Context, dir, name string) (*attach.Client, error) {
 	all, err := discover.List(dir)
 	if err != nil {

@@ -10,11 +10,11 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The kinds of entrances. They index the outcomes of a row.
+// Kinds of entrance, used as indexes into a route's outcomes.
 const (
 	terminalPrompt = iota
 	oneNode        // scripts and sessions
-	clusterPage    // the demo's page, and the tab
+	clusterPage    // the demo's page and the browser tab
 	nodePage       // a node's own page
 )
 
@@ -22,8 +22,8 @@ var entrances = []struct {
 	name     string
 	kind     int
 	open     func(*testHost) seat
-	quit     string // the fate after a quit that is meant for larry
-	restarts bool   // the command restart can start a node
+	quit     string // the fate when larry is told to quit
+	restarts bool   // whether "restart" can start a node here
 }{
 	{"own prompt", terminalPrompt, openOwnPrompt, "-larry", false},
 	{"attach", terminalPrompt, openAttach, "", false},
@@ -39,10 +39,11 @@ var entrances = []struct {
 	{"tab", clusterPage, openTab, "-larry", true},
 }
 
-// An outcome is a pattern for what the user sees, and the fate of the nodes: -gary ends, +gary starts again.
+// An outcome is a pattern for what the user sees, plus the nodes' fate: "-gary" if gary exits, "+gary" if it starts or
+// restarts.
 type outcome struct{ seen, fate string }
 
-const asEntrance = "?" // the fate that the entrance has for quit
+const asEntrance = "?" // as a fate, stands for the entrance's quit field
 
 func everywhere(o outcome) [4]outcome { return [4]outcome{o, o, o, o} }
 
@@ -62,7 +63,8 @@ var (
 	startsAgain = "starts again|starts it|starts the node"
 )
 
-// routes has the outcomes of lines typed at larry, for each kind of entrance. FILE contains quit.
+// routes lists lines to type at larry, with the expected outcome for each kind of entrance. FILE is a script containing
+// "quit".
 var routes = []struct {
 	line     string
 	outcomes [4]outcome
@@ -102,7 +104,8 @@ var routes = []struct {
 	{"gary>", [4]outcome{{"this prompt is on gary now", ""}}},
 }
 
-// A line runs on the node that the manual names, and never ends another node than the one that its user means.
+// However a line is entered, it must run on the node that the manual specifies, and never stop a node that the user
+// didn't mean.
 func TestEveryEntrance(t *testing.T) {
 	for _, e := range entrances {
 		t.Run(e.name, func(t *testing.T) {
@@ -131,7 +134,7 @@ func TestEveryEntrance(t *testing.T) {
 	}
 }
 
-// A prefix on a node's page reaches the other side of a partition, and the change stays on that side.
+// A prefix typed on a node's page must reach across a partition, and the change must stay on the far side.
 func TestPagePrefixCrossesPartition(t *testing.T) {
 	s := openPageOf("larry")(newHost(t))
 	s.check(t, "isolate larry", outcome{"^ok", ""})
@@ -140,7 +143,7 @@ func TestPagePrefixCrossesPartition(t *testing.T) {
 	s.check(t, "read", outcome{"crdt on larry.* 0 of ", ""})
 }
 
-// hostWithin returns a host like h for the test t, with directories of its own.
+// hostWithin returns a copy of h for t, with its own runtime and temporary directories.
 func hostWithin(t *testing.T, h *testHost) *testHost {
 	dir := testkit.ShortDir(t)
 	return &testHost{t, dir, append(slices.Clone(h.env), "TMPDIR="+dir, "PARKING_RUNTIME_DIR="+dir+"/run")}

@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A node says so if it cannot protect its runtime directory, except in a pod, whose emptyDir no other user sees.
+// A node must warn if another user controls its runtime directory, except in a pod, whose emptyDir is private anyway.
 func TestExposedRuntimeDir(t *testing.T) {
 	h := newHost(t)
 	dir := filepath.Join(h.dir, "run")
@@ -19,7 +19,7 @@ func TestExposedRuntimeDir(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.GiveAway(t, dir, 12345, -1)
-	// A pod needs a fixed port. This one is taken, so the node ends after it has reserved its name.
+	// A pod needs a fixed port. Occupying it makes the node exit right after reserving its name.
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// larry reuses its previous port without --bind, just as a script on a network takes 7946 when that is free.
+// A script that accidentally listens on its --join address must not mistake itself for that node. Here larry reuses its
+// previous port; on a network, a script would take 7946 if it were free.
 func TestScriptDoesNotJoinItself(t *testing.T) {
 	h := newHost(t)
 	own, other := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
@@ -27,7 +28,7 @@ func TestScriptDoesNotJoinItself(t *testing.T) {
 	h.run("--sname", "larry", "--join", own, "--join", other, "-c", "await members 2")
 }
 
-// Without the note, nothing shows that the answers may come from an old copy.
+// A script must report that its --join node is down, or nothing would show that its output may be stale.
 func TestScriptReportsMissingJoinNode(t *testing.T) {
 	const note = "note: the --join node is down"
 	h := newHost(t)
@@ -57,13 +58,14 @@ func TestScriptReportsMissingJoinNode(t *testing.T) {
 	check("beside a neighbour", 1, "--join", own)
 }
 
-// A backup script's --data is only as new as its last run, so it may be older than the saved lot.
+// A backup script's --data is only as fresh as its last run, so it must not overwrite the backup while the --join node
+// is down.
 func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	h := newHost(t)
 	own := "127.0.0.1:" + freePort(t)
 	backup := filepath.Join(h.dir, "lot.json")
 	flags := []string{"--sname", "larry", "--join", own, "--data", filepath.Join(h.dir, "data")}
-	h.run("--sname", "gary", "-c", "save "+backup) // every vehicle has left
+	h.run("--sname", "gary", "-c", "save "+backup) // a backup of the lot after every vehicle has left
 	h.run(append(flags, "--bind", own, "-c", "track_entry ONE 1")...)
 
 	script := h.open(24, append(flags, "--format", "json", "-c", "save "+filepath.Join(h.dir, "new.json"), "-c", "save "+backup)...)
@@ -76,7 +78,8 @@ func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	}
 }
 
-// The neighbour may be behind too, for example if it has restarted from an old directory.
+// A neighbour can be stale too, say after restarting from an old directory. A script that falls back on one must not
+// drop vehicles from the backup.
 func TestScriptBesideNeighbourKeepsSavedVehicles(t *testing.T) {
 	h := newHost(t)
 	own := "127.0.0.1:" + freePort(t)

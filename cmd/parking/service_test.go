@@ -14,18 +14,18 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// secret is the cookie of all nodes that startService starts. It must not appear in any log.
+// secret is the cookie that startService gives its nodes. The test fails if one of them logs it.
 const secret = "S3CR3T-of-the-lot"
 
-// service is a node without a prompt, which the command serve runs.
+// A service is a node run by "parking serve", which has no prompt. Send it commands with h.run("attach", name, "-c", line).
 type service struct {
 	*testHost
 	*testkit.Process
 	name   string
-	webURL string // the base URL of the HTTP probes
+	webURL string // base URL for probes
 }
 
-// serve starts a service and waits until it answers HTTP probes. It does not wait until the node is ready.
+// serve starts a service and waits until it is listening for probes. Chain awaitReady if you need the node to be ready.
 func (h *testHost) serve(name string, flags ...string) *service {
 	h.t.Helper()
 	s := h.startService(name, flags...)
@@ -33,13 +33,13 @@ func (h *testHost) serve(name string, flags ...string) *service {
 	return s
 }
 
-// startService starts a service. Unless the flags say otherwise, the service logs JSON and answers HTTP probes on any
-// free port.
+// startService is like serve, but returns immediately and leaves webURL unset. Unless flags override it, the node logs
+// JSON and serves probes on a free port. Cleanup kills it.
 func (h *testHost) startService(name string, flags ...string) *service {
 	h.t.Helper()
 	args := []string{"serve", "--sname", name, "--metrics", "127.0.0.1:0", "--log-format", "json"}
 	c := exec.Command("parking", append(args, flags...)...)
-	// The node runs as in a container: without a home directory or a terminal, in the root directory.
+	// Mimic a container: no HOME, no TERM, and / as the working directory.
 	isMissing := func(v string) bool { return strings.HasPrefix(v, "HOME=") || strings.HasPrefix(v, "TERM=") }
 	c.Dir, c.Env = "/", append(slices.DeleteFunc(slices.Clone(h.env), isMissing), "PARKING_COOKIE="+secret)
 	s := &service{testHost: h, Process: testkit.Start(h.t, c), name: name}
@@ -51,10 +51,10 @@ func (h *testHost) startService(name string, flags ...string) *service {
 	return s
 }
 
-// logLine is one line of a JSON log. It maps the names of the attributes to their values.
+// logLine holds the attributes of one JSON log record.
 type logLine map[string]any
 
-// parseLog parses a JSON log. It ignores the last line if the line is incomplete.
+// parseLog parses a JSON log, ignoring an unfinished last line.
 func (s *service) parseLog(text string) (all []logLine) {
 	s.t.Helper()
 	for line := range strings.Lines(text[:strings.LastIndexByte(text, '\n')+1]) {
@@ -67,7 +67,8 @@ func (s *service) parseLog(text string) (all []logLine) {
 	return all
 }
 
-// awaitLog waits until the node logs the message, and returns the value of one attribute of this log line.
+// awaitLog waits for the first record whose msg is exactly message, and returns its attr. It searches from the start of
+// the log.
 func (s *service) awaitLog(message, attr string) (value string) {
 	s.t.Helper()
 	if !s.Log.Poll(testkit.Patience, func(text string) bool {
@@ -86,7 +87,8 @@ func (s *service) awaitLog(message, attr string) (value string) {
 
 var probeClient = &http.Client{Timeout: testkit.Patience}
 
-// probe requests a page from the HTTP server of the node. The code is 0 if there is no answer.
+// probe GETs path from the node, and returns the status code and trimmed body. If the request fails, it returns 0 and
+// the error.
 func (s *service) probe(path string) (code int, text string) {
 	r, err := probeClient.Get(s.webURL + path)
 	if err != nil {
@@ -100,14 +102,14 @@ func (s *service) probe(path string) (code int, text string) {
 	return r.StatusCode, strings.TrimSpace(string(b))
 }
 
-// awaitReady waits until the node is ready, and returns s.
+// awaitReady polls /readyz until it returns 200.
 func (s *service) awaitReady() *service {
 	s.t.Helper()
 	s.awaitProbe("/readyz", func(code int, _ string) bool { return code == http.StatusOK })
 	return s
 }
 
-// awaitProbe requests a page again and again until the answer satisfies the condition.
+// awaitProbe polls path until the response satisfies condition. It fails the test if the node exits first.
 func (s *service) awaitProbe(path string, condition func(code int, text string) bool) {
 	s.t.Helper()
 	var code int
@@ -123,8 +125,8 @@ func (s *service) awaitProbe(path string, condition func(code int, text string) 
 	}
 }
 
-// watchReadiness polls /readyz until the node ends or the test calls stopWatching. The function stopWatching returns
-// the answers without repetitions, and the start time of the last request that found the node ready.
+// watchReadiness polls /readyz until the node exits or stopWatching is called. stopWatching returns the responses with
+// repeats collapsed, and when the last successful probe began.
 func (s *service) watchReadiness() (stopWatching func() (answers string, ready time.Time)) {
 	stop, done := make(chan struct{}), make(chan struct{})
 	var answers []string
@@ -159,7 +161,7 @@ func (s *service) watchReadiness() (stopWatching func() (answers string, ready t
 	}
 }
 
-// expectProbe requests a page, and checks the status code and the text of the answer.
+// expectProbe probes path once, and checks the status code and body.
 func (s *service) expectProbe(path string, code int, text string) {
 	s.t.Helper()
 	if got, said := s.probe(path); got != code || said != text {
@@ -167,14 +169,13 @@ func (s *service) expectProbe(path string, code int, text string) {
 	}
 }
 
-// terminate sends SIGTERM, which makes the node leave the cluster, and waits until the process has ended.
+// terminate makes the node leave with SIGTERM, and waits for it to exit with 143.
 func (s *service) terminate() {
 	s.t.Helper()
 	_ = s.Cmd.Process.Signal(syscall.SIGTERM)
 	s.expectExit(143)
 }
 
-// expectExit waits until the process has ended, and checks its exit code.
 func (s *service) expectExit(code int) {
 	s.t.Helper()
 	select {

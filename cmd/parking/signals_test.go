@@ -13,7 +13,7 @@ import (
 	"parking/repl/console"
 )
 
-// A signal that arrives after the prompt has ended does not change the exit code.
+// A signal must set the exit code only if it arrives before the prompt has finished.
 func TestFirstReasonSetsExitCode(t *testing.T) {
 	ended := func(order func(s *console.Signals, interrupt func())) error {
 		ctx, s := catchSignals(t.Context())
@@ -34,14 +34,14 @@ func TestFirstReasonSetsExitCode(t *testing.T) {
 	}
 }
 
-// In a program that has to clean up, the second signal cancels Hurry. The first signal still sets the exit code.
+// During cleanup, a second signal must cancel Hurry without changing the exit code that the first one set.
 func TestSecondSignalHurriesCleanup(t *testing.T) {
 	err := withCleanup(t.Context(), func(ctx context.Context, s *console.Signals) error {
 		if err := syscall.Kill(syscall.Getpid(), syscall.SIGINT); err != nil {
 			t.Fatal(err)
 		}
 		<-ctx.Done()
-		time.Sleep(debounceWindow) // the program ignores a second signal during this time
+		time.Sleep(debounceWindow) // any sooner, a second signal would be ignored as a duplicate
 		if s.Hurry.Err() != nil {
 			t.Error("the first signal cancels Hurry")
 		}
@@ -60,13 +60,13 @@ func TestSecondSignalHurriesCleanup(t *testing.T) {
 	}
 }
 
-// A node restores the modes of the terminal, however it ends. The other nodes report whether it left or failed.
+// However a node exits, it must restore the terminal's modes, and its peers must be able to tell a leave from a crash.
 func TestNodeRestoresTerminal(t *testing.T) {
 	stopIgnoringHangup()
 	for what, c := range map[string]struct {
 		end    func(w *window)
 		code   int
-		others string // what the other nodes report about the node
+		others string // what gary reports about larry
 	}{
 		"quit":      {func(w *window) { w.send("quit\r") }, 0, "left"},
 		"ctrl-d":    {func(w *window) { w.send("\x04") }, 0, "left"},
@@ -105,7 +105,7 @@ func TestNodeRestoresTerminal(t *testing.T) {
 	}
 }
 
-// Ctrl-C clears the typed line or cancels the running command, but never ends the node.
+// Ctrl-C must clear the line or cancel the running command, but never stop the node.
 func TestCtrlC(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry")
@@ -129,7 +129,7 @@ func TestCtrlC(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// After SIGTERM a node leaves the cluster, even while it waits for commands from a pipe that nobody writes to.
+// SIGTERM must make a node leave even while it is blocked on a FIFO with no writer.
 func TestTermEndsBlockedCommand(t *testing.T) {
 	h := newHost(t)
 	pipe := filepath.Join(h.dir, "pipe")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A person who types at a node whose output is a pipe can make mistakes.
+// When stdin is a terminal, a typo must not be fatal, even if stdout is a pipe.
 func TestTypoWithPipedOutput(t *testing.T) {
 	script := strings.Replace(windowScript, `parking "$@"; code=$?`, `{ parking "$@"; echo $? >~/code; } | cat; code=$(cat ~/code)`, 1)
 	for name, end := range map[string]string{"quit": "quit\n", "Ctrl-D": "\x04"} {
@@ -28,7 +28,7 @@ func TestTypoWithPipedOutput(t *testing.T) {
 	}
 }
 
-// When its output pipe closes, attach exits. A node keeps running, because it holds the lot.
+// A broken output pipe must stop attach, but not a node, which holds the lot.
 func TestClosedOutputPipe(t *testing.T) {
 	const pipeline = `{ parking "$@"; echo $? >~/code; } | { exec <&-; echo pipe closed; }; code=$(cat ~/code)`
 	script := strings.Replace(windowScript, `parking "$@"; code=$?`, pipeline, 1)

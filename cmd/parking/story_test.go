@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// parking story is silent until a vehicle enters at both ends of a slow link. The warning then names the line of the comment.
+// "parking story" must warn only if a replay depends on timing, as when a vehicle enters at both ends of a slow link.
+// The warning must point to the "# Timing" comment.
 func TestStoryWarnsOfTiming(t *testing.T) {
 	h := newHost(t)
 	h.serve("larry").awaitReady()

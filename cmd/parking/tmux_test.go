@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// fakeTmux is a shell script that replaces tmux. It logs its arguments, then a "<" and the commands from standard
-// input. Then it answers as tmux does.
+// fakeTmux is a stand-in for tmux that gives canned replies. It logs its arguments, followed by "<" and any commands
+// from stdin.
 const fakeTmux = `#!/bin/sh
 [ -e "$HOME/lab.pid" ] || echo $PPID >"$HOME/lab.pid" # only once, because a test may be reading it
 input=
@@ -34,11 +34,11 @@ list-panes*) echo 1 ;;
 esac
 `
 
-// isOwnVariable matches the flags for variables that the test's shells and helpers set.
+// isOwnVariable matches -e flags for variables that the test's shells and helpers set.
 var isOwnVariable = regexp.MustCompile(`^-e(GO\w+|PATH|PWD|OLDPWD|SHLVL|_\w*|TEST_NO_NODE)=`)
 
-// tmuxCommands waits until the command lab ends, and returns the tmux commands that fakeTmux has logged. Placeholders
-// replace the paths, which differ between runs.
+// tmuxCommands waits for "parking lab" to exit and returns the commands that fakeTmux logged, with placeholders for
+// paths that vary between runs.
 func tmuxCommands(t *testing.T, w *window) []string {
 	t.Helper()
 	w.expectExit(0)
@@ -79,22 +79,22 @@ func tmuxCommands(t *testing.T, w *window) []string {
 			}
 			switch {
 			case strings.Contains(word, "read -r _"):
-				word = "KEEP" // the script that runs in each pane
+				word = "KEEP" // stands for each pane's wrapper script
 			case strings.Contains(word, "#{s/ .*//:pane_title}"):
-				word = "FORMAT" // the format of the line above each pane
+				word = "FORMAT" // stands for the pane border format
 			}
 			if !isOwnVariable.MatchString(word) {
 				words = append(words, same.Replace(word))
 			}
 		}
-		if words[0] != "list-commands" { // this command marks the end of each script
+		if words[0] != "list-commands" { // every script's end marker
 			t.Errorf("a script ends with %q", words)
 		}
 	}
 	return lines
 }
 
-// sortVariables sorts the flags -e of a command, because shells pass their variables on in any order.
+// sortVariables sorts a command's -e flags, since shells export variables in no fixed order.
 func sortVariables(words []string) {
 	isVariable := func(word string) bool { return strings.HasPrefix(word, "-e") }
 	if first := slices.IndexFunc(words, isVariable); first >= 0 {
@@ -102,7 +102,7 @@ func sortVariables(words []string) {
 	}
 }
 
-// windowSetup has the commands that prepare the lab's window in any server.
+// windowSetup holds the commands that prepare the lab's window, on any server.
 var windowSetup = []string{
 	"< kill-pane -a -t %9",
 	"< set-option -w -t @7 remain-on-exit off",
@@ -169,8 +169,7 @@ func TestLabStartsTmuxServer(t *testing.T) {
 	}))
 }
 
-// lab passes environment variables to tmux by standard input and not as arguments, because every user of the machine
-// can see the arguments of a process.
+// Environment variables must reach tmux on stdin, because any user on the machine can read a process's arguments.
 func TestLabInsideTmuxOpensWindow(t *testing.T) {
 	h := newFakeTmuxHost(t, "TMUX=/tmp/socket,1,0", "PARKING_SPACES=7", "PARKING_COOKIE=limozeen;", "NO_COLOR=1")
 	w := h.open(40, "lab", "a", "b", "c", "d")
@@ -212,7 +211,7 @@ func TestFailedLabClosesWindow(t *testing.T) {
 
 func TestInterruptedLabClosesWindow(t *testing.T) {
 	h := newFakeTmuxHost(t)
-	h.env = append(h.env, "TEST_NO_NODE=") // with an empty value, lab waits for the first node
+	h.env = append(h.env, "TEST_NO_NODE=") // make lab wait for its first node, which never starts
 	w := h.open(40, "lab", "larry", "gary")
 	log := func() string {
 		b, _ := os.ReadFile(filepath.Join(w.dir, "tmux.log"))

@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// start opens a node with a prompt, and waits until it is ready.
+// start runs a node in a new window and waits for its prompt.
 func (h *testHost) start(name string, flags ...string) *window {
 	h.t.Helper()
 	w := h.open(60, append([]string{"--sname", name}, flags...)...)
@@ -18,14 +18,14 @@ func (h *testHost) start(name string, flags ...string) *window {
 	return w
 }
 
-// expectAnswer types a line, and waits for an answer that matches the pattern.
+// expectAnswer types line and waits for output matching pattern.
 func (w *window) expectAnswer(line, pattern string) {
 	w.t.Helper()
 	w.send(line + "\r")
 	w.expect(pattern)
 }
 
-// expectFailure runs parking, and checks that it prints an error that matches the pattern.
+// expectFailure runs parking and expects exit code 1 with an error matching pattern. It returns the submatches.
 func (h *testHost) expectFailure(pattern string, args ...string) []string {
 	h.t.Helper()
 	w := h.open(24, args...)
@@ -34,7 +34,8 @@ func (h *testHost) expectFailure(pattern string, args ...string) []string {
 	return match
 }
 
-// A prefix reaches the nodes of its own lot, even behind a partition, and never the namesakes in another lot.
+// A "NAME>" prefix must reach nodes of the same lot, even across a partition, but never a node of another lot, even a
+// namesake.
 func TestPrefixStaysInItsLot(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	gary, harry := h.start("gary", "--cookie", "first"), h.start("harry", "--cookie", "first")
@@ -54,7 +55,7 @@ func TestPrefixStaysInItsLot(t *testing.T) {
 	h.expectFailure("several nodes in cluster parking are named harry but have different cookies; ", "attach", "harry")
 }
 
-// A member that has missed a rotation is still a member, even for a node that never had its cookie.
+// A prefix must reach a member that missed a cookie rotation, even from a node that never had the old cookie.
 func TestPrefixAfterMissedRotation(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	file := h.write("new.cookie", "the next cookie\n")
@@ -70,7 +71,7 @@ func TestPrefixAfterMissedRotation(t *testing.T) {
 	h.start("moe", "--cookie-file", file).expectAnswer("harry> status", "^ node +harry$")
 }
 
-// Nodes that don't join their neighbours can share a cookie without sharing a lot.
+// With discovery off, nodes can share a cookie without sharing a lot, so a prefix must not rely on the cookie alone.
 func TestPrefixWithoutDiscovery(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off", "PARKING_DISCOVER=none")
 	larry := h.start("larry")
@@ -79,7 +80,7 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	gary.expectAnswer("isolate larry", "^ok ")
 	larry.send("kill-node\r")
 	larry.expectExit(137)
-	h.start("larry") // it knows nobody, but gary still lists it
+	h.start("larry") // it has no peers, but gary still lists it
 	gary.expectAnswer("larry> status", "^ node +larry$")
 	if story := h.run("story"); !strings.Contains(story, "start larry") {
 		t.Errorf("the story of one lot is %q", story)
@@ -91,11 +92,11 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 
 	gary.expectAnswer("larry> kill-node", "^ok ")
 	testkit.Await(t, "larry's exit", func() bool { return len(discover.Peek(filepath.Join(h.dir, "run"))) == 2 })
-	h.start("larry", "--ledger", "raft") // at the address at which gary lists the dead larry
+	h.start("larry", "--ledger", "raft") // reuses the dead larry's address, which gary still lists
 	gary.expectAnswer("larry> status", "^error: the larry on this computer is not a member of this lot; ")
 }
 
-// Sub-commands without a name choose a lot only if no other lot could answer.
+// Without a node name, a sub-command must refuse to guess if more than one lot could answer.
 func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	h := newHost(t)
 	h.start("larry", "--cookie", "first", "--ui", "127.0.0.1:0")
@@ -108,7 +109,7 @@ func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	h.expectFailure("several lots are running on this machine; .* ui NAME$", "ui")
 }
 
-// attach says how to reach the node of a demo, and the advice works.
+// attach must explain how to reach a demo's node, and its advice must work.
 func TestAttachFindsDemo(t *testing.T) {
 	h := newHost(t)
 	h.env = append(h.env, "PARKING_RUNTIME_DIR=", "XDG_RUNTIME_DIR="+h.dir, "TMPDIR="+h.dir)

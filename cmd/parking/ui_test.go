@@ -22,21 +22,20 @@ import (
 	"github.com/creack/pty"
 )
 
-// A visitor is a browser that has opened the live page of a node.
+// A visitor is a fake browser on a node's live page.
 type visitor struct {
 	t    *testing.T
 	http *http.Client
-	base string // the page's address without the key
+	base string // the page's URL without the key
 	key  string
 }
 
-// visit opens the address that parking ui prints.
+// visit opens the URL that "parking ui" prints for the named node.
 func (h *testHost) visit(name string) *visitor {
 	h.t.Helper()
 	return openPage(h.t, strings.TrimSpace(h.run("ui", name)))
 }
 
-// openPage opens the address of a page.
 func openPage(t *testing.T, address string) *visitor {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
@@ -49,7 +48,7 @@ func openPage(t *testing.T, address string) *visitor {
 	return v
 }
 
-// get returns the answer to a request for a path below the page's address.
+// get returns the body of v.base+path, and fails the test unless the status is 200.
 func (v *visitor) get(path string) (body string) {
 	v.t.Helper()
 	r, err := v.http.Get(v.base + path)
@@ -64,7 +63,7 @@ func (v *visitor) get(path string) (body string) {
 	return string(b)
 }
 
-// follow reads the stream of events to its end. It calls begun after the first line.
+// follow reads the event stream until it closes. It calls begun after the first line, and again on return.
 func (v *visitor) follow(begun func()) {
 	defer begun()
 	r, err := v.http.Get(v.base + "/events")
@@ -81,13 +80,13 @@ func (v *visitor) follow(begun func()) {
 	_, _ = io.Copy(io.Discard, stream)
 }
 
-// exec types a command at the page.
+// exec submits line to node through the page.
 func (v *visitor) exec(node, line string) (answer string, ok bool) {
 	v.t.Helper()
 	body, _ := json.Marshal(map[string]string{"node": node, "line": line})
 	r, err := v.http.Post(v.base+"/command", "application/json", strings.NewReader(string(body)))
 	if err != nil && strings.Contains(line, "kill-node ") {
-		return err.Error(), false // the command may have killed the node that serves the page
+		return err.Error(), false // the line may have killed the node serving the page
 	}
 	if err != nil {
 		v.t.Fatal(err)
@@ -103,8 +102,8 @@ func (v *visitor) exec(node, line string) (answer string, ok bool) {
 	return reply.Answer, reply.OK
 }
 
-// The page of a service works with the key in its address. The log does not contain the key, and the port for metrics
-// does not serve the page.
+// A service's live page must honour --no-faults. Its key must stay out of the log, and the metrics port must not serve
+// the page.
 func TestPageOfService(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--ui", "127.0.0.1:0", "--no-faults", "--log-level", "debug").awaitReady()
@@ -124,7 +123,7 @@ func TestPageOfService(t *testing.T) {
 			t.Errorf("%s with --no-faults: %s", line, answer)
 		}
 	}
-	// An audience may see the page.
+	// The page may be on a projector, so it must not reveal the key.
 	if answer, ok := browser.exec("larry", "ui"); ok || strings.Contains(answer, browser.key) || !strings.Contains(answer, "terminal") {
 		t.Errorf("ui: %s", answer)
 	}
@@ -138,7 +137,7 @@ func TestPageOfService(t *testing.T) {
 	}
 }
 
-// Browsers refuse the address 0.0.0.0, so a node that listens on all addresses prints one of them.
+// Browsers refuse 0.0.0.0, so a node that listens on all interfaces must print a specific address.
 func TestPageOnAllAddresses(t *testing.T) {
 	h := newHost(t)
 	h.serve("larry", "--ui", "0.0.0.0:0", "--bind", "0.0.0.0:0").awaitReady()
@@ -149,8 +148,8 @@ func TestPageOnAllAddresses(t *testing.T) {
 	}
 }
 
-// runAtDesktop starts parking at a terminal on a desktop. It returns the address that parking prints, and the arguments
-// of the browser that parking opens. The terminal controls no process, so the end of parking does not end the browser.
+// runAtDesktop runs parking in a terminal with DISPLAY set and a fake browser. It returns the URL that parking prints
+// and the browser's arguments. The terminal isn't a controlling one, so parking's exit can't kill the browser.
 func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	h.t.Helper()
 	master, terminal, err := pty.Open()
@@ -177,8 +176,8 @@ func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	return found[1], found[2]
 }
 
-// A browser gets an address that works once. All users could read a key in its command line, and a browser from snap
-// could not read a file.
+// The browser must get a single-use URL. Any user could read the key from its command line, and a snap-confined browser
+// couldn't read it from a file.
 func TestBrowserGetsTicket(t *testing.T) {
 	for _, args := range [][]string{{"ui", "larry"}, {"demo", "partition", "--ui"}} {
 		t.Run(args[0], func(t *testing.T) {
@@ -208,7 +207,7 @@ func TestBrowserGetsTicket(t *testing.T) {
 	}
 }
 
-// A node that leaves does not wait until users close their pages.
+// Open pages must not keep a node from leaving.
 func TestNodeLeavesWithOpenPages(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()
@@ -223,8 +222,8 @@ func TestNodeLeavesWithOpenPages(t *testing.T) {
 	ended.Wait()
 }
 
-// When the node that serves an open page ends, another one serves the page at the same address, with the same key. A
-// node that starts again gets its page back.
+// When the node serving an open page dies or leaves, another must take over, with the same address and key. The
+// original node must get the page back when it restarts.
 func TestPageOutlivesItsNode(t *testing.T) {
 	h := newHost(t)
 	nodes := make(map[string]*service)
@@ -233,7 +232,7 @@ func TestPageOutlivesItsNode(t *testing.T) {
 	}
 	browser := h.visit("larry")
 	var info struct{ Node, Session string }
-	read := func() { // needs the key, and fails if nobody answers
+	read := func() { // uses the original key; clears info.Node if nothing is listening
 		r, err := browser.http.Get(browser.base + "/info")
 		if err != nil {
 			info.Node = ""
@@ -246,7 +245,7 @@ func TestPageOutlivesItsNode(t *testing.T) {
 	}
 	read()
 	session := info.Session
-	// show opens the stream of events, and returns when the page has a record.
+	// show opens the event stream, and waits until the serving node has recorded the page in the runtime directory.
 	show := func() {
 		begun := make(chan struct{})
 		go browser.follow(sync.OnceFunc(func() { close(begun) }))

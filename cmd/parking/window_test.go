@@ -18,13 +18,17 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// testHost is the environment of one test, with its own home directory and runtime directory.
+// A testHost is one test's private machine: its nodes have their own home and runtime directories, so other tests'
+// nodes don't discover them. Use open to run parking in a terminal, run for a one-off command, and serve for a node
+// without a prompt.
 type testHost struct {
 	t   *testing.T
-	dir string // the home directory; it contains the runtime directory
+	dir string // HOME; the runtime directory is dir/run
 	env []string
 }
 
+// newHost marks the test as parallel, and skips it without -tags long. The NAME=VALUE pairs in env override the default
+// environment.
 func newHost(t *testing.T, env ...string) *testHost {
 	t.Helper()
 	testkit.NeedsLong(t, "runs nodes in terminals or as services")
@@ -37,7 +41,7 @@ func newHost(t *testing.T, env ...string) *testHost {
 	return &testHost{t, dir, env}
 }
 
-// run runs parking without a terminal, and returns its standard output.
+// run runs parking without a terminal and returns its stdout. It fails the test unless parking exits with 0.
 func (h *testHost) run(args ...string) string {
 	h.t.Helper()
 	cmd := exec.Command("parking", args...)
@@ -50,7 +54,7 @@ func (h *testHost) run(args ...string) string {
 	return out.String()
 }
 
-// signal sends signals to the process of a node.
+// signal sends signals to the named node. It asks the node for its PID, so the node must be responsive.
 func (h *testHost) signal(name string, signals ...syscall.Signal) {
 	h.t.Helper()
 	var status struct {
@@ -66,27 +70,28 @@ func (h *testHost) signal(name string, signals ...syscall.Signal) {
 	}
 }
 
-// window is a pseudo-terminal. Its shell runs parking once, and prints the modes of the terminal before and after.
+// A window is a pseudo-terminal in which a shell runs parking once. Type with send, wait for output with expect, and
+// finish with expectExit. The shell prints the terminal's modes before and after, for expectExit to compare.
 type window struct {
 	*testHost
 	pty           *os.File
 	shell         *exec.Cmd
-	raw           testkit.Output // everything that parking has written
-	output        testkit.Output // everything that parking has written, without escape sequences
-	partialEscape []byte         // the start of an escape sequence whose end has not arrived yet
-	matchedLen    int            // length of the output that expect has already matched
+	raw           testkit.Output // all output, including the shell's
+	output        testkit.Output // the same, without escape sequences or carriage returns
+	partialEscape []byte         // an escape sequence that is still incomplete
+	matchedLen    int            // bytes of output that expect has consumed
 	outputEnded   chan struct{}  // closed when all output has been read
 }
 
 const windowScript = `trap : INT HUP TERM; echo "before $(stty -g)"; parking "$@"; code=$?; echo; echo "code $code after $(stty -g)"`
 
-// open runs parking with args in a new window that has the given number of rows.
+// open starts parking with args in a new window, 100 columns wide. Cleanup kills it if it is still running.
 func (h *testHost) open(rows uint16, args ...string) *window {
 	h.t.Helper()
 	return h.openScript(windowScript, rows, args...)
 }
 
-// openScript is open with a variant of windowScript.
+// openScript is like open, but runs script instead of windowScript.
 func (h *testHost) openScript(script string, rows uint16, args ...string) *window {
 	h.t.Helper()
 	w := &window{testHost: h, outputEnded: make(chan struct{})}
@@ -97,8 +102,8 @@ func (h *testHost) openScript(script string, rows uint16, args ...string) *windo
 	testkit.Needs(h.t, "sh in a pseudo-terminal", err)
 	go func() {
 		defer close(w.outputEnded)
-		// When the shell has ended, reads from the pseudo-terminal fail with EIO. Linux may return this error before it
-		// has delivered the shell's last line. So the test reads once more after the error.
+		// Reads fail with EIO once the shell has exited, and Linux may return that error before the shell's last line.
+		// Copy twice so as not to lose it.
 		_, _ = io.Copy(w, w.pty)
 		_, _ = io.Copy(w, w.pty)
 	}()
@@ -113,20 +118,21 @@ func (h *testHost) openScript(script string, rows uint16, args ...string) *windo
 
 var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[a-zA-Z]|\x1b\][^\x07]*\x07|\x1b[DM]|\r`)
 
-// Write implements io.Writer. It stores output of the terminal, with and without escape sequences.
+// Write records the terminal's output in w.raw and w.output. To type into the window, use send.
 func (w *window) Write(p []byte) (int, error) {
 	_, _ = w.raw.Write(p)
 	w.partialEscape = append(w.partialEscape, p...)
 	whole := len(w.partialEscape)
 	if esc := bytes.LastIndexByte(w.partialEscape, 0x1b); esc >= 0 && escapeSequence.FindIndex(w.partialEscape[esc:]) == nil {
-		whole = esc // the next Write brings the rest of the escape sequence
+		whole = esc // hold it back until the rest arrives
 	}
 	_, _ = w.output.Write(escapeSequence.ReplaceAll(w.partialEscape[:whole], nil))
 	w.partialEscape = append(w.partialEscape[:0], w.partialEscape[whole:]...)
 	return len(p), nil
 }
 
-// expect waits until the output after the previous match matches the pattern, and returns the submatches.
+// expect waits for output that matches pattern, and returns the submatches. Each call resumes where the previous match
+// ended. In pattern, ^ and $ match at line boundaries, and a dot matches newlines too.
 func (w *window) expect(pattern string) []string {
 	w.t.Helper()
 	re := regexp.MustCompile("(?ms)" + pattern)
@@ -147,7 +153,7 @@ func (w *window) expect(pattern string) []string {
 
 func (w *window) text() string { return w.output.String() }
 
-// send types some keys.
+// send types keys: "\r" is Enter, "\x03" is Ctrl-C and "\x04" is Ctrl-D.
 func (w *window) send(keys string) {
 	w.t.Helper()
 	if _, err := io.WriteString(w.pty, keys); err != nil {
@@ -155,10 +161,9 @@ func (w *window) send(keys string) {
 	}
 }
 
-// expectPrompt waits until the prompt of the node appears.
 func (w *window) expectPrompt(name string) { w.t.Helper(); w.expect(name + "> ") }
 
-// expectExit waits until parking has ended. It checks the exit code, and that the terminal has its old modes again.
+// expectExit waits for parking to exit, then checks its exit code and that it restored the terminal's modes.
 func (w *window) expectExit(code int) {
 	w.t.Helper()
 	m := w.expect(`^code (\d+) after (\S+)$`)

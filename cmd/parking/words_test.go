@@ -12,8 +12,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// An error repeats the user's text as it was typed. The texts are the names of packages, because a rule that tidies
-// errors would take these for parking's own words. Each error must equal that for a harmless word.
+// Errors must quote the user's input verbatim. The inputs are package names, which code that tidies errors could
+// mistake for parking's own prefixes. Each error is compared with the one for a harmless word.
 func TestErrorsKeepTheUsersWords(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -37,9 +37,9 @@ func TestErrorsKeepTheUsersWords(t *testing.T) {
 	h := &testHost{t, dir, testkit.Env(t, "HOME="+dir, "PARKING_RUNTIME_DIR="+filepath.Join(dir, "run"))}
 	h.serve("larry").awaitReady()
 	for _, c := range []struct {
-		file  string // the content of a file that has the word as its name; empty: no file
+		file  string // if set, the contents of a file named after the word
 		args  []string
-		forms []string // of the word
+		forms []string // ways to embed the word in the input
 	}{
 		{"# no steps", []string{"demo", "WORD"}, []string{"WORD", "a: WORD: b"}},
 		{"larry> read", []string{"demo", "WORD"}, []string{"WORD: b"}},
@@ -79,7 +79,7 @@ func TestErrorsKeepTheUsersWords(t *testing.T) {
 			}
 			for _, name := range slices.Compact(slices.Clone(names)) {
 				if _, err := os.Stat("../../scripts/" + name + ".park"); err == nil && form == "WORD" {
-					continue // the name of a built-in session
+					continue // a built-in session, so there would be no error
 				}
 				if got, want := fail(strings.Replace(form, "WORD", name, 1)), strings.ReplaceAll(model, harmless, name); got != want {
 					t.Errorf("%q prints\n%swant\n%s", c.args, got, want)
