@@ -1,10 +1,10 @@
-// Package charttest checks the Helm chart without a Kubernetes cluster. The tests lint and render the chart with the
-// libraries of Helm, and decode the result into the types of Kubernetes. Then they start nodes with the settings of the
-// rendered pods: with their DNS name and probes, at a new address after a restart, and with volumes also after the end of
-// two or of all pods. The package is a separate module, so that the program does not depend on these libraries.
+// Package charttest tests the Helm chart without a Kubernetes cluster. It lints and renders the chart with Helm's
+// libraries, decodes the result into Kubernetes types, and runs the rendered pods as local processes to exercise DNS
+// discovery, probes, restarts at new addresses and persistent volumes. It is a separate module to keep those libraries
+// out of the program's dependencies.
 //
-// No test covers the enforcement of the NetworkPolicy, the delay of a changed Secret, a lost machine, or how Kubernetes
-// updates and evicts pods, creates volumes and adopts running pods.
+// Not covered: NetworkPolicy enforcement, the delay before pods see a changed Secret, losing a machine, and how
+// Kubernetes updates and evicts pods, provisions volumes and adopts running pods.
 package charttest
 
 import (
@@ -35,15 +35,15 @@ import (
 
 const chartDir = "../chart"
 
-// release has everything that the result of rendering the chart depends on.
+// A release holds the inputs for rendering the chart.
 type release struct {
 	name    string
 	values  map[string]any
 	upgrade bool
-	cluster *rest.Config // the Kubernetes API for lookups; nil as in helm template, which has none
+	cluster *rest.Config // the API server for lookups; nil mimics "helm template"
 }
 
-// render renders the chart. The map has the text of each template under its path in the chart.
+// render returns each template's output, keyed by its path within the chart.
 func (r release) render() (map[string]string, error) {
 	c, err := loader.Load(chartDir)
 	if err != nil {
@@ -72,10 +72,9 @@ func (r release) render() (map[string]string, error) {
 	return short, nil
 }
 
-// namespace is the Kubernetes namespace of all releases.
 const namespace = "garage"
 
-// objects renders the chart and decodes the objects. The test fails if an object has an unknown or a duplicate field.
+// objects renders and decodes the chart, failing the test on unknown or duplicate fields.
 func (r release) objects(t *testing.T) []runtime.Object {
 	t.Helper()
 	texts, err := r.render()
@@ -98,10 +97,9 @@ func (r release) objects(t *testing.T) []runtime.Object {
 	return all
 }
 
-// strict decodes objects, and refuses unknown and duplicate fields.
 var strict = serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
 
-// documents returns the documents of a YAML text, without empty ones.
+// documents splits a YAML stream into its non-empty documents.
 func documents(t *testing.T, text string) [][]byte {
 	t.Helper()
 	var docs [][]byte
@@ -119,7 +117,7 @@ func documents(t *testing.T, text string) [][]byte {
 	}
 }
 
-// onlyObject returns the object of type T. The test fails unless there is exactly one.
+// onlyObject returns the object of type T, and fails the test unless there is exactly one.
 func onlyObject[T runtime.Object](t *testing.T, objects []runtime.Object) T {
 	t.Helper()
 	found := objectsOf[T](objects)
@@ -129,7 +127,6 @@ func onlyObject[T runtime.Object](t *testing.T, objects []runtime.Object) T {
 	return found[0]
 }
 
-// objectsOf returns all objects of type T.
 func objectsOf[T runtime.Object](objects []runtime.Object) (found []T) {
 	for _, o := range objects {
 		if o, ok := o.(T); ok {
@@ -139,7 +136,7 @@ func objectsOf[T runtime.Object](objects []runtime.Object) (found []T) {
 	return found
 }
 
-// valueFiles returns the chart values in testdata/values, by file name. Most tests run once for each file.
+// valueFiles parses the files in testdata/values, keyed by base name.
 func valueFiles(t *testing.T) map[string]map[string]any {
 	t.Helper()
 	paths, err := filepath.Glob("testdata/values/*.yaml")
@@ -157,7 +154,6 @@ func valueFiles(t *testing.T) map[string]map[string]any {
 	return files
 }
 
-// values parses chart values from YAML.
 func values(t *testing.T, text string) map[string]any {
 	t.Helper()
 	v := make(map[string]any)
@@ -167,7 +163,7 @@ func values(t *testing.T, text string) map[string]any {
 	return v
 }
 
-// helm lint --strict must not report any warning.
+// The chart must pass "helm lint --strict".
 func TestLint(t *testing.T) {
 	for name, values := range valueFiles(t) {
 		t.Run(name, func(t *testing.T) {
@@ -180,7 +176,7 @@ func TestLint(t *testing.T) {
 	}
 }
 
-// CHANGELOG.md must mention the program version that the chart installs.
+// CHANGELOG.md must mention the chart's appVersion.
 func TestVersion(t *testing.T) {
 	c, err := loader.Load(chartDir)
 	if err != nil {

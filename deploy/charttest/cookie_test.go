@@ -19,15 +19,14 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// fakeAPI is a Kubernetes API for the lookup function of templates. It has the Secrets, ConfigMaps, claims and StatefulSets
-// of one namespace, and the first pod of each StatefulSet.
+// fakeAPI is a Kubernetes API server for Helm's lookup function. It holds one namespace's Secrets, ConfigMaps, volume
+// claims and StatefulSets, and each StatefulSet's first pod.
 type fakeAPI struct {
 	mu      sync.Mutex
-	objects map[string]runtime.Object // under RESOURCE/NAME, such as secrets/NAME
+	objects map[string]runtime.Object // keyed by RESOURCE/NAME, such as secrets/mine
 	sets    apps.StatefulSetList
 }
 
-// newFakeAPI starts a fakeAPI, and stops it when the test ends.
 func newFakeAPI(t *testing.T) (*fakeAPI, *rest.Config) {
 	c := &fakeAPI{objects: make(map[string]runtime.Object)}
 	c.sets.TypeMeta = metav1.TypeMeta{Kind: "StatefulSetList", APIVersion: "apps/v1"}
@@ -74,7 +73,6 @@ func newFakeAPI(t *testing.T) (*fakeAPI, *rest.Config) {
 	return c, &rest.Config{Host: server.URL}
 }
 
-// writeJSON answers an HTTP request with a JSON document.
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
@@ -102,7 +100,7 @@ func (c *fakeAPI) apply(objects ...runtime.Object) {
 	}
 }
 
-// applySecret creates or replaces a Secret. The entries are keys, each followed by its value.
+// applySecret creates or replaces a Secret. entries alternates keys and values.
 func (c *fakeAPI) applySecret(name string, entries ...string) {
 	s := &core.Secret{
 		TypeMeta:   metav1.TypeMeta{Kind: "Secret", APIVersion: "v1"},
@@ -115,7 +113,7 @@ func (c *fakeAPI) applySecret(name string, entries ...string) {
 	c.apply(s)
 }
 
-// cookie returns the cookie that the pods of the StatefulSet read from their Secret.
+// cookie returns the cookie that the pods would read from their Secret.
 func (c *fakeAPI) cookie(t *testing.T) string {
 	t.Helper()
 	c.mu.Lock()
@@ -131,18 +129,17 @@ func (c *fakeAPI) cookie(t *testing.T) string {
 	return ""
 }
 
-// ownSecret is the name of the Secret that the chart creates.
+// ownSecret is the Secret that the chart creates.
 const ownSecret = "lot-parking-cookie"
 
 func TestCookie(t *testing.T) {
 	api, config := newFakeAPI(t)
-	// install renders the chart, applies the objects, and returns the cookie of the pods.
+	// install renders and applies the chart, and returns the pods' cookie.
 	install := func(upgrade bool, text string) string {
 		t.Helper()
 		api.apply(release{"lot", values(t, text), upgrade, config}.objects(t)...)
 		return api.cookie(t)
 	}
-	// refused checks that an upgrade with these values fails with this error.
 	refused := func(text, says string) {
 		t.Helper()
 		expectError(t, release{"lot", values(t, text), true, config}, says)
@@ -163,7 +160,7 @@ func TestCookie(t *testing.T) {
 	refused(`cookie: {key: secret}`, "cookie.key: the Secret lot-parking-cookie has no key secret; available keys: cookie")
 	refused(`cookie: {value: limozeen}`, "cookie.value differs from the cookie in the Secret lot-parking-cookie")
 
-	// After a rotation, the user changes the Secret. Upgrades must keep the new cookie.
+	// After a rotation, the user edits the Secret. Upgrades must not undo that.
 	api.applySecret(ownSecret, "cookie", "limozeen\n", "next", "limozeen")
 	for _, values := range []string{`{}`, `cookie: {value: limozeen}`} {
 		if kept := install(true, values); strings.TrimSpace(kept) != "limozeen" {
@@ -172,7 +169,7 @@ func TestCookie(t *testing.T) {
 	}
 	refused(`cookie: {value: sesame}`, "change the cookie as described in docs/containers.md")
 
-	// An upgrade may switch to another Secret if that Secret has the same cookie.
+	// An upgrade may switch Secrets only if the new one holds the same cookie.
 	const lose = "doesn't hold the running pods' cookie, so new pods wouldn't be able to join them; first copy their cookie from the Secret lot-parking-cookie, key cookie"
 	refused(`cookie: {existingSecret: mine}`, "cookie: the Secret mine "+lose)
 	api.applySecret("mine", "cookie", "sesame")
@@ -196,8 +193,8 @@ func TestCookie(t *testing.T) {
 	}
 }
 
-// A rollback applies the objects of an old release again. The Secret must not be one of them, because a rollback would
-// restore an old cookie. Instead, a hook creates the Secret once.
+// A rollback reapplies an old release's objects, which would restore an old cookie. The Secret must therefore be
+// created once, by a hook.
 func TestRollbackKeepsCookie(t *testing.T) {
 	texts, err := release{name: "lot"}.render()
 	if err != nil {
@@ -218,13 +215,14 @@ func TestRollbackKeepsCookie(t *testing.T) {
 			continue
 		}
 		checkSame(t, "when the hook runs", h.Events, []helm.HookEvent{helm.HookPreInstall, helm.HookPreUpgrade})
-		checkSame(t, "when helm deletes the Secret", h.DeletePolicies, []helm.HookDeletePolicy{helm.HookFailed}) // without a policy, helm would delete the Secret before each run of the hook
+		// Without a policy, Helm would delete the Secret before every run of the hook.
+		checkSame(t, "when helm deletes the Secret", h.DeletePolicies, []helm.HookDeletePolicy{helm.HookFailed})
 	}
 	if len(hooks) != 2 {
 		t.Errorf("%d hooks, want the Secret and the test", len(hooks))
 	}
 
-	// An install uses the Secret that an earlier release has left, and does not write it again.
+	// An install must reuse a Secret left by an earlier release, not overwrite it.
 	api, config := newFakeAPI(t)
 	api.applySecret(ownSecret, "cookie", "limozeen")
 	again := release{name: "lot", cluster: config}
@@ -235,8 +233,7 @@ func TestRollbackKeepsCookie(t *testing.T) {
 	expectError(t, again, "or delete the Secret if no pod uses it")
 }
 
-// An upgrade fails if it changes a setting by which the pods find each other. Otherwise new pods would not find the
-// running ones.
+// An upgrade must be refused if it changes a setting that would keep new pods from joining the running ones.
 func TestUpgradeKeepsClusterTogether(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)
@@ -259,7 +256,7 @@ func TestUpgradeKeepsClusterTogether(t *testing.T) {
 		api.apply(release{"lot", values(t, text), true, config}.objects(t)...)
 	}
 
-	// An upgrade ignores StatefulSets of other releases and of other programs.
+	// StatefulSets of other releases and programs must be ignored.
 	api.sets.Items = append(api.sets.Items, apps.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "db"}})
 	for _, o := range (release{name: "hill", cluster: config}).objects(t) {
 		if s, ok := o.(*apps.StatefulSet); ok {
@@ -271,7 +268,6 @@ func TestUpgradeKeepsClusterTogether(t *testing.T) {
 	}
 }
 
-// Only the Secret contains the cookie.
 func TestOnlySecretHasCookie(t *testing.T) {
 	const cookie = "sesame-open"
 	texts, err := release{name: "lot", values: values(t, `cookie: {value: `+cookie+`}`)}.render()
@@ -285,7 +281,6 @@ func TestOnlySecretHasCookie(t *testing.T) {
 	}
 }
 
-// renderNotes returns the text that helm prints after an install.
 func renderNotes(t *testing.T, r release) string {
 	t.Helper()
 	texts, err := r.render()
@@ -295,7 +290,7 @@ func renderNotes(t *testing.T, r release) string {
 	return texts["templates/NOTES.txt"]
 }
 
-// The notes after an install contain commands with the real names of pods, and warn about risky values.
+// The post-install notes must use the real pod names, and warn about risky values.
 func TestNotes(t *testing.T) {
 	for name, says := range map[string]string{
 		"parking": "kubectl exec -it -n garage parking-0 -- /parking attach\n",
@@ -320,7 +315,7 @@ func TestNotes(t *testing.T) {
 			t.Errorf("with %s the notes do not say %q:\n%s", text, says, n)
 		}
 	}
-	// The notes suggest kill-node only if the nodes accept it, and if the lot survives it.
+	// The notes must suggest kill-node only if the nodes allow it and the lot would survive.
 	for text, want := range map[string]bool{
 		`replicas: 2`:                 true,
 		`ledger: raft`:                true,
@@ -338,7 +333,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// The notes of an upgrade say what the user must do, and what the upgrade has not done.
+// The upgrade notes must tell the user what is left to do by hand, and warn if pods weren't ready.
 func TestNotesOfUpgrade(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)
@@ -363,7 +358,7 @@ func TestNotesOfUpgrade(t *testing.T) {
 	}
 }
 
-// The output of helm template says that its cookie will not last.
+// "helm template" generates a new cookie every time, so its output must warn about that.
 func TestRandomCookieSaysSo(t *testing.T) {
 	for text, want := range map[string]bool{`{}`: true, `cookie: {value: sesame}`: false} {
 		texts, err := release{name: "lot", values: values(t, text)}.render()

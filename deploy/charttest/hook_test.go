@@ -7,7 +7,8 @@ import (
 	"helm.sh/helm/v4/pkg/release/v1/util"
 )
 
-// Before 4.0.5, helm test --logs reads the log only after it has applied the delete policies.
+// The test pod must outlive its run: before Helm 4.0.5, "helm test --logs" applies the delete policies before it reads
+// the log.
 func TestTestPodKeepsItsLog(t *testing.T) {
 	texts, err := release{name: "lot"}.render()
 	if err != nil {

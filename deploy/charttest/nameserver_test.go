@@ -11,9 +11,9 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// nameserver is a DNS server that knows only the name of one headless Service.
+// nameserver is a fake DNS server for one headless Service.
 type nameserver struct {
-	name string // the DNS name of the Service, with a dot at the end
+	name string // the Service's FQDN, with a trailing dot
 	addr string
 
 	mu    sync.Mutex
@@ -21,7 +21,6 @@ type nameserver struct {
 	asked map[string]int // number of queries, by name
 }
 
-// newNameserver starts a nameserver on the loopback interface, and stops it when the test ends.
 func newNameserver(t *testing.T, name string) *nameserver {
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -37,14 +36,13 @@ func newNameserver(t *testing.T, name string) *nameserver {
 	return n
 }
 
-// setPods changes the addresses of the Service.
 func (n *nameserver) setPods(pods ...netip.Addr) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.pods = slices.Clone(pods)
 }
 
-// unknownNames returns the names in all queries that were not for the Service.
+// unknownNames returns the names queried other than the Service's.
 func (n *nameserver) unknownNames() (names []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -69,7 +67,7 @@ func (n *nameserver) serve(conn net.PacketConn) {
 		}
 		n.answer(&m)
 		if out, err := m.Pack(); err == nil {
-			_, _ = conn.WriteTo(out, from) // if this fails, the client repeats its query
+			_, _ = conn.WriteTo(out, from) // the client retries if this fails
 		}
 	}
 }

@@ -28,7 +28,7 @@ func init() {
 	}
 }
 
-// eachFile renders the chart with each file in testdata/values, and runs check on the objects in a subtest.
+// eachFile renders the chart with each file in testdata/values, and runs check in a subtest.
 func eachFile(t *testing.T, check func(t *testing.T, values map[string]any, objects []runtime.Object)) {
 	for name, values := range valueFiles(t) {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestObjectsAreNamedAndLabelled(t *testing.T) {
 	})
 }
 
-// Each selector matches the intended pods and no others.
+// Every selector must match the nodes' pods, but only the NetworkPolicy's may match the "helm test" pod.
 func TestSelectors(t *testing.T) {
 	eachFile(t, func(t *testing.T, _ map[string]any, objects []runtime.Object) {
 		set := onlyObject[*apps.StatefulSet](t, objects)
@@ -90,7 +90,7 @@ func TestSelectors(t *testing.T) {
 			expectMatch("the outgoing rule for gossip", p.Spec.Egress[0].To[0].PodSelector, true)
 		}
 		for _, c := range set.Spec.Template.Spec.TopologySpreadConstraints {
-			if c.WhenUnsatisfiable == core.DoNotSchedule { // this constraint comes from the values, with its own selector
+			if c.WhenUnsatisfiable == core.DoNotSchedule { // a user-supplied constraint, with its own selector
 				checkSame(t, "a constraint's own selector", slices.Collect(maps.Keys(c.LabelSelector.MatchLabels)), []string{"app.kubernetes.io/instance"})
 				continue
 			}
@@ -99,8 +99,7 @@ func TestSelectors(t *testing.T) {
 	})
 }
 
-// The pods, the Services and the NetworkPolicy use the same port for gossip, with TCP and UDP, and the same port for
-// metrics.
+// The pods, Services and NetworkPolicy must agree on the gossip port (TCP and UDP) and the metrics port.
 func TestPorts(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		gossip, metrics := int32(portIn(values, "gossip", 7946)), int32(portIn(values, "metrics", 9102))
@@ -159,7 +158,7 @@ func TestPorts(t *testing.T) {
 	})
 }
 
-// portIn returns the port in a section of the chart values, or the default preset.
+// portIn returns section.port from values, or preset if it is unset.
 func portIn(values map[string]any, section string, preset int) int {
 	if m, ok := values[section].(map[string]any); ok {
 		if p, ok := m["port"].(float64); ok {
@@ -183,7 +182,7 @@ func policyPorts(of []networking.NetworkPolicyPort) (ports []string) {
 	return ports
 }
 
-// checkSame checks that two lists have the same elements in any order.
+// checkSame compares got and want, ignoring order.
 func checkSame[T ~string](t *testing.T, what string, got, want []T) {
 	t.Helper()
 	got, want = slices.Clone(got), slices.Clone(want)
@@ -194,8 +193,7 @@ func checkSame[T ~string](t *testing.T, what string, got, want []T) {
 	}
 }
 
-// The pods satisfy the Pod Security Standard "restricted". The test uses the checks of the Kubernetes admission
-// controller.
+// The pods must meet the "restricted" Pod Security Standard, as judged by Kubernetes' own admission checks.
 func TestPodsAreRestricted(t *testing.T) {
 	evaluator, err := security.NewEvaluator(security.DefaultChecks(), nil)
 	if err != nil {
@@ -224,7 +222,7 @@ func TestPodsAreRestricted(t *testing.T) {
 	})
 }
 
-// A user can add labels and annotations to the pods, but cannot replace the labels and annotations of the chart.
+// Users may add pod labels and annotations, but must not be able to override the chart's.
 func TestUserLabels(t *testing.T) {
 	v := values(t, `{podLabels: {team: garage, app.kubernetes.io/component: mine}, podAnnotations: {checksum/settings: none, a: b}}`)
 	pod := onlyObject[*apps.StatefulSet](t, release{name: "lot", values: v}.objects(t)).Spec.Template
@@ -236,14 +234,14 @@ func TestUserLabels(t *testing.T) {
 	}
 }
 
-// pods returns the pod of the first node, and the pod of helm test.
+// pods returns the first node's pod and the "helm test" pod.
 func pods(t *testing.T, objects []runtime.Object) []core.Pod {
 	t.Helper()
 	set := onlyObject[*apps.StatefulSet](t, objects)
 	return []core.Pod{podOf(set, 0), *onlyObject[*core.Pod](t, objects)}
 }
 
-// podOf returns a pod of a StatefulSet as Kubernetes creates it, with a volume for each claim.
+// podOf builds a StatefulSet's pod as Kubernetes would, with a volume per claim template.
 func podOf(set *apps.StatefulSet, number int) core.Pod {
 	pod := core.Pod{ObjectMeta: set.Spec.Template.ObjectMeta, Spec: *set.Spec.Template.Spec.DeepCopy()}
 	pod.Name = fmt.Sprintf("%s-%d", set.Name, number)
@@ -254,7 +252,7 @@ func podOf(set *apps.StatefulSet, number int) core.Pod {
 	return pod
 }
 
-// The chart creates every object that a pod refers to, unless the values name an existing object.
+// The chart must create every object that a pod refers to, unless the values name an existing one.
 func TestReferences(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		there := map[string]bool{"Secret lot-7-secrets": true, "ServiceAccount default": true, "ConfigMap lot-7-extra": true}
@@ -322,8 +320,7 @@ func TestStatefulSet(t *testing.T) {
 	}
 }
 
-// GOMEMLIMIT is 90 % of the memory limit, in bytes. Without a limit the variable is missing, and extraEnv can replace
-// it.
+// GOMEMLIMIT must be 90% of the memory limit, in bytes, or unset if there is no limit. extraEnv overrides it.
 func TestGoMemLimit(t *testing.T) {
 	for limit, want := range map[string]string{
 		"256Mi": "241591910", "1Gi": "966367641", "2G": "1800000000", "1000000": "900000", "500k": "450000", "": "",
@@ -338,7 +335,7 @@ func TestGoMemLimit(t *testing.T) {
 	checkSame(t, "from extraEnv", memLimits(release{name: "lot", values: own}.objects(t)), []string{"100MiB"})
 }
 
-// memLimits returns all values of GOMEMLIMIT in the environment of the nodes.
+// memLimits returns every GOMEMLIMIT in the nodes' environment, so that duplicates show.
 func memLimits(objects []runtime.Object) (limits []string) {
 	for _, e := range objectsOf[*apps.StatefulSet](objects)[0].Spec.Template.Spec.Containers[0].Env {
 		if e.Name == "GOMEMLIMIT" {
@@ -348,7 +345,7 @@ func memLimits(objects []runtime.Object) (limits []string) {
 	return limits
 }
 
-// A new chart version alone must not restart the pods, so their labels contain no version.
+// A version label on the pods would make every new chart version restart them.
 func TestPodLabelsHaveNoVersion(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		set := onlyObject[*apps.StatefulSet](t, objects)
@@ -361,7 +358,7 @@ func TestPodLabelsHaveNoVersion(t *testing.T) {
 	})
 }
 
-// A changed setting restarts all pods. A changed number of pods or a changed cookie does not.
+// Changing a setting must restart the pods, but changing replicas or the cookie must not.
 func TestChangesThatRestartPods(t *testing.T) {
 	sum := func(text string) string {
 		objects := release{name: "lot", values: values(t, text)}.objects(t)

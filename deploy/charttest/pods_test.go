@@ -24,15 +24,15 @@ import (
 	k8s "k8s.io/apimachinery/pkg/runtime"
 )
 
-// kubelet runs pods as processes on this machine, without isolation. Each pod has its own loopback address. Its process
-// gets the command, the environment and the files of the pod specification, and the user ID if root runs the test.
+// kubelet runs pods as local processes, with no isolation beyond a loopback address each. A process gets the command,
+// environment and files in its pod spec, and also the user ID if the test runs as root.
 type kubelet struct {
-	files map[string]map[string][]byte // the files of "config NAME" and "secret NAME", by file name
+	files map[string]map[string][]byte // keyed by "config NAME" or "secret NAME", then file name
 	names *nameserver
-	// claims is the directory of the persistent volumes, which outlive their pods.
+	// claims is the directory for persistent volumes, which outlive their pods.
 	claims string
-	// sharedNetwork is true if several pods run at the same time. Each pod then opens the metrics port only on its own
-	// address. Otherwise a pod opens it on all addresses, as in Kubernetes.
+	// sharedNetwork binds each pod's metrics port to the pod's own address, so that several can run at once. Otherwise
+	// it listens on all addresses, as in Kubernetes.
 	sharedNetwork bool
 }
 
@@ -51,21 +51,20 @@ func newKubelet(objects []k8s.Object, names *nameserver) *kubelet {
 	return k
 }
 
-// pod is a running pod.
 type pod struct {
 	t    *testing.T
 	name string
 	ip   netip.Addr
-	root string // the directory with the volumes
+	root string // where the volumes are mounted
 	spec core.Container
 	cmd  *exec.Cmd
 	env  []string
 	user *syscall.SysProcAttr
-	out  *bytes.Buffer // read it only after the process has ended
-	end  chan error    // receives the result of the process
+	out  *bytes.Buffer // safe to read only after the process exits
+	end  chan error    // receives Wait's result; put it back after reading
 }
 
-// start starts a pod, and kills it when the test ends.
+// start runs a pod at ip until the test ends.
 func (k *kubelet) start(t *testing.T, object core.Pod, ip netip.Addr) *pod {
 	t.Helper()
 	root := publicDir(t)
@@ -102,10 +101,10 @@ func (k *kubelet) start(t *testing.T, object core.Pod, ip netip.Addr) *pod {
 	return p
 }
 
-// publicDir returns a temporary directory that the users of pods can enter.
+// publicDir returns a temporary directory that the pods' users can enter.
 func publicDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("/tmp", "pod") // a path from t.TempDir is too long for a Unix socket
+	dir, err := os.MkdirTemp("/tmp", "pod") // t.TempDir is too long for a Unix socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +115,7 @@ func publicDir(t *testing.T) string {
 	return dir
 }
 
-// mount creates the volumes in the directory root. The result replaces each mount path by the real path.
+// mount creates the pod's volumes under root, and returns a Replacer from mount paths to real ones.
 func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.Replacer {
 	t.Helper()
 	var moved []string
@@ -145,8 +144,8 @@ func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.R
 	return strings.NewReplacer(moved...)
 }
 
-// mountClaim replaces dir by a link to a persistent volume, and creates the volume if necessary. If root runs the test,
-// the volume belongs to root, and only the group can write to it.
+// mountClaim replaces dir with a symlink to volume, creating the volume if necessary. When the test runs as root, the
+// pod can write to it only through its group.
 func mountClaim(t *testing.T, volume, dir string, group int64) {
 	t.Helper()
 	err := errors.Join(os.MkdirAll(volume, 0o770), os.Chmod(volume, 0o770), os.Remove(dir), os.Symlink(volume, dir))
@@ -158,8 +157,8 @@ func mountClaim(t *testing.T, volume, dir string, group int64) {
 	}
 }
 
-// writeFiles writes files into a directory that the pod can only read. If root runs the test, the files belong to root
-// and the group can read them.
+// writeFiles writes files to dir and makes dir read-only. When the test runs as root, root owns the files and group, if
+// set, can read them.
 func writeFiles(t *testing.T, dir string, files map[string][]byte, mode os.FileMode, group *int64) {
 	t.Helper()
 	own := func(file string) error { return os.Chmod(file, mode) }
@@ -176,10 +175,10 @@ func writeFiles(t *testing.T, dir string, files map[string][]byte, mode os.FileM
 	if err := errors.Join(err, os.Chmod(dir, 0o555)); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) }) // so that the test can delete the directory
+	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) }) // so that cleanup can delete it
 }
 
-// envValue returns the value of an environment variable in the pod.
+// envValue resolves e for the given pod, including downward API fields.
 func envValue(t *testing.T, e core.EnvVar, name string, ip netip.Addr, paths *strings.Replacer) string {
 	t.Helper()
 	if e.ValueFrom == nil {
@@ -195,7 +194,6 @@ func envValue(t *testing.T, e core.EnvVar, name string, ip netip.Addr, paths *st
 	return ""
 }
 
-// port returns the number of a named port, or 0 if there is none.
 func (p *pod) port(name string) int {
 	for _, c := range p.spec.Ports {
 		if c.Name == name {
@@ -205,12 +203,11 @@ func (p *pod) port(name string) int {
 	return 0
 }
 
-// address returns the address and the number of a named port of the pod.
+// address returns the pod's host:port for a named port.
 func (p *pod) address(port string) string {
 	return net.JoinHostPort(p.ip.String(), strconv.Itoa(p.port(port)))
 }
 
-// probe reports whether the pod passes a probe.
 func (p *pod) probe(probe *core.Probe) bool {
 	url := "http://" + p.address(probe.HTTPGet.Port.String()) + probe.HTTPGet.Path
 	client := http.Client{Timeout: time.Duration(probe.TimeoutSeconds) * time.Second}
@@ -223,7 +220,7 @@ func (p *pod) probe(probe *core.Probe) bool {
 	return answer.StatusCode >= 200 && answer.StatusCode < 400
 }
 
-// await waits until the pod passes a probe.
+// await polls until probe succeeds, and fails the test if the pod exits first.
 func (p *pod) await(probe *core.Probe) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
@@ -240,7 +237,7 @@ func (p *pod) await(probe *core.Probe) {
 	}
 }
 
-// exec runs a command on the node with parking attach, as a user does with kubectl exec.
+// exec runs command through "parking attach", as a user would with "kubectl exec".
 func (p *pod) exec(command string, flags ...string) string {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
@@ -255,9 +252,9 @@ func (p *pod) exec(command string, flags ...string) string {
 	return string(out)
 }
 
-// stop sends a signal, waits until the process has ended, and returns its error.
+// stop signals the process and returns its exit error. It is safe to call again.
 func (p *pod) stop(s os.Signal) error {
-	_ = p.cmd.Process.Signal(s) // this fails if the process has already ended
+	_ = p.cmd.Process.Signal(s) // the process may already have exited
 	select {
 	case err := <-p.end:
 		p.end <- err
@@ -268,9 +265,8 @@ func (p *pod) stop(s os.Signal) error {
 	}
 }
 
-// The rendered pods form a cluster. They find each other by the DNS name of the headless Service, and pass their
-// probes. One pod fails and comes back at another address. Then the pod of helm test succeeds, and the cookie is
-// rotated.
+// The rendered pods must find each other through the headless Service and pass their probes. The cluster must then
+// survive a pod's crash and return at a new address, "helm test" and a cookie rotation.
 func TestPods(t *testing.T) {
 	needAddress(t, "127.0.0.2")
 	ports := freePorts(t)
@@ -304,7 +300,7 @@ func TestPods(t *testing.T) {
 	pods[0].exec(`track_entry "ABC 123" 1`)
 	pods[1].exec(`await vehicle "ABC 123" 30s`)
 
-	// One pod is killed. Kubernetes starts it again at another address.
+	// Kill a pod and restart it at a new address, as Kubernetes would.
 	if err := pods[0].stop(os.Kill); err == nil {
 		t.Fatal("a killed process ended without an error")
 	}
@@ -325,7 +321,7 @@ func TestPods(t *testing.T) {
 	rotateCookie(t, k, pods, objects, launch)
 	launch(2, addrs[2])
 	pods[2].await(c.ReadinessProbe)
-	pods[2].exec("await members 3 30s") // the new pod has the new cookie, as the others
+	pods[2].exec("await members 3 30s") // it can join only if it has the new cookie
 
 	for _, p := range pods {
 		if !p.probe(c.LivenessProbe) {
@@ -333,7 +329,6 @@ func TestPods(t *testing.T) {
 		}
 	}
 	for _, p := range pods {
-		// After SIGTERM the node leaves the cluster, and its exit code names the signal.
 		var end *exec.ExitError
 		if err := p.stop(syscall.SIGTERM); !errors.As(err, &end) || end.ExitCode() != 128+int(syscall.SIGTERM) {
 			t.Errorf("%s ended after SIGTERM with %v", p.ip, err)
@@ -344,7 +339,7 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// runHelmTest runs the pod of helm test, which must succeed and print the vehicle ABC 123.
+// runHelmTest runs the "helm test" pod, which must succeed and list the vehicle ABC 123.
 func runHelmTest(t *testing.T, k *kubelet, objects []k8s.Object) {
 	t.Helper()
 	test := k.start(t, *onlyObject[*core.Pod](t, objects), netip.AddrFrom4([4]byte{127, 46, 1, 1}))
@@ -359,9 +354,8 @@ func runHelmTest(t *testing.T, k *kubelet, objects []k8s.Object) {
 	}
 }
 
-// rotateCookie changes the cookie in the steps of docs/containers.md. The user adds the new cookie to the Secret, tells
-// a node to rotate, and then replaces the old cookie in the Secret. A pod that starts before the last step must fail
-// with a clear error.
+// rotateCookie follows docs/containers.md: add the new cookie to the Secret, tell a node to rotate, then replace the
+// old cookie. A pod that starts before the last step must fail with a clear error. It leaves pods[2] stopped.
 func rotateCookie(t *testing.T, k *kubelet, pods []*pod, objects []k8s.Object, launch func(int, netip.Addr)) {
 	t.Helper()
 	files, next := k.files["secret "+onlyObject[*core.Secret](t, objects).Name], []byte("sesame-sesame")
@@ -382,7 +376,7 @@ func rotateCookie(t *testing.T, k *kubelet, pods []*pod, objects []k8s.Object, l
 	}
 	rotated := make(map[string]bool)
 	for _, n := range result.Nodes {
-		// A pod cannot write to the mounted Secret. So the answer must say that the user has to change it.
+		// The mounted Secret is read-only, so the output must tell the user to update it.
 		rotated[n.Node] = n.State == "rotated" && !n.Kept &&
 			strings.HasPrefix(n.Todo, "put the new cookie ") && strings.Contains(n.Todo, " before its next start")
 	}
@@ -408,8 +402,8 @@ func rotateCookie(t *testing.T, k *kubelet, pods []*pod, objects []k8s.Object, l
 	files["cookie"] = next
 }
 
-// freePorts returns two ports that stay free for this test. They lie below the ports that the system hands out, and
-// above those of the main module's tests. A listener on the port before them reserves them against other tests.
+// freePorts reserves two ports for this test by listening on the one just below them. They lie between the main
+// module's test ports and the ephemeral range.
 func freePorts(t *testing.T) [2]int {
 	t.Helper()
 	isFree := func(port int) bool {
@@ -430,7 +424,6 @@ func freePorts(t *testing.T) [2]int {
 	return [2]int{}
 }
 
-// A pod can have an IPv6 address. It then passes its probes at this address.
 func TestPodWithIPv6(t *testing.T) {
 	needAddress(t, "::1")
 	ports := freePorts(t)

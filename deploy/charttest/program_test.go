@@ -18,7 +18,7 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// buildProgram builds the program parking from this checkout once, and returns its path.
+// buildProgram builds parking on first use, and returns its path.
 func buildProgram(t *testing.T) string {
 	t.Helper()
 	path, err := built()
@@ -42,12 +42,12 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	syscall.Umask(0o022) // as in a container; the users of pods must reach the program and the mount points
+	syscall.Umask(0o022) // as in a container, so that the pods' users can reach the program and mounts
 	dir, err := os.MkdirTemp("", "charttest")
 	if err != nil {
 		panic(err)
 	}
-	if err := os.Chmod(dir, 0o755); err != nil { // the processes of pods run as other users
+	if err := os.Chmod(dir, 0o755); err != nil { // pods may run as other users
 		panic(err)
 	}
 	programDir = dir
@@ -56,13 +56,13 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// setting is a setting in the JSON output of parking help config.
+// setting is one item in the JSON output of "parking help config".
 type setting struct {
 	Name, Source, Env string
 	Value             any
 }
 
-// settingsOf returns the settings that the program reads from a configuration file and from the environment, by name.
+// settingsOf returns the settings that the program derives from file and env, by name.
 func settingsOf(t *testing.T, file string, env ...string) (map[string]setting, error) {
 	t.Helper()
 	c := exec.Command(buildProgram(t), "help", "config", "--config", file, "--format", "json")
@@ -84,8 +84,8 @@ func settingsOf(t *testing.T, file string, env ...string) (map[string]setting, e
 	return settings, nil
 }
 
-// The program knows every setting in the ConfigMap and every variable in the pods, and accepts their values. A node
-// serves the live page only if livePage is true, and only on the loopback address.
+// The program must accept every setting in the ConfigMap, and recognize every variable in the pods. The live page must
+// be enabled only by livePage, and only on loopback.
 func TestProgramAcceptsSettings(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		text := onlyObject[*core.ConfigMap](t, objects).Data["parking.yaml"]
@@ -121,7 +121,7 @@ func TestProgramAcceptsSettings(t *testing.T) {
 	})
 }
 
-// The schema of the chart values allows exactly the values that the program accepts.
+// The values schema must have the same numeric limits as the program, and list only enum values that the program accepts.
 func TestSchemaMatchesProgram(t *testing.T) {
 	schema, err := os.ReadFile(chartDir + "/values.schema.json")
 	if err != nil {
@@ -159,7 +159,7 @@ func TestSchemaMatchesProgram(t *testing.T) {
 	}
 }
 
-// needAddress skips a test that cannot listen at an IP address. With PARKING_TEST_NO_SKIP=1, the test fails instead.
+// needAddress skips the test if it can't listen on ip, or fails it under PARKING_TEST_NO_SKIP=1.
 func needAddress(t *testing.T, ip string) {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))

@@ -7,7 +7,7 @@ import (
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 )
 
-// With an invalid value, helm fails before it creates any object. The error names the value.
+// An invalid value must make rendering fail, with an error that names it.
 func TestInvalidValues(t *testing.T) {
 	for _, c := range []struct{ values, says string }{
 		{`replicas: 0`, "/replicas': minimum: got 0, want 1"},
@@ -41,7 +41,7 @@ func TestInvalidValues(t *testing.T) {
 		{`resources: {limits: {memory: half a gig}}`, "/resources/limits/memory': 'half a gig' does not match pattern"},
 		{`resources: {limits: {memory: 268435456}}`, "/resources/limits/memory': got number, want string"},
 		{`resources: {limits: {gpu: "1"}}`, "additional properties 'gpu' not allowed"},
-		{`affinity: {podAntiAffinity: [""]}`, "/affinity/podAntiAffinity': got array, want null or object"}, // what --set makes of {}
+		{`affinity: {podAntiAffinity: [""]}`, "/affinity/podAntiAffinity': got array, want null or object"}, // how --set parses {}
 		{`affinity: {podAffinity: [""]}`, "/affinity/podAffinity': got array, want null or object"},
 		{`affinity: {nodeAffinity: [""]}`, "/affinity/nodeAffinity': got array, want null or object"},
 		{`runAsUser: 0`, "/runAsUser': minimum: got 0, want 1"},
@@ -69,7 +69,7 @@ func TestInvalidValues(t *testing.T) {
 	}
 }
 
-// If a user sets any value to null, either the schema refuses it or the chart still renders valid objects.
+// Setting any value to null must either violate the schema or still render valid objects.
 func TestNullValues(t *testing.T) {
 	c, err := loader.Load(chartDir)
 	if err != nil {
@@ -97,7 +97,7 @@ func TestNullValues(t *testing.T) {
 	}
 }
 
-// helm upgrade --reuse-values takes the values of the chart that runs, which may lack those that this chart has added.
+// "helm upgrade --reuse-values" keeps the old chart's values, so the chart must render without those added since.
 func TestValuesOfEarlierChart(t *testing.T) {
 	r := release{name: "lot", values: values(t, "{ledger: null, livePage: null, persistence: null}")}
 	if _, err := r.render(); err != nil {
@@ -105,7 +105,7 @@ func TestValuesOfEarlierChart(t *testing.T) {
 	}
 }
 
-// The chart accepts values that only resemble refused ones.
+// These values resemble invalid ones, but must be accepted.
 func TestValidValues(t *testing.T) {
 	for _, text := range []string{
 		`{ledger: raft, replicas: 2}`,
@@ -117,7 +117,7 @@ func TestValidValues(t *testing.T) {
 	}
 }
 
-// expectError checks that the chart does not render, and that the error contains the text says.
+// expectError checks that rendering r fails with an error containing says.
 func expectError(t *testing.T, r release, says string) {
 	t.Helper()
 	_, err := r.render()

@@ -34,7 +34,7 @@ const (
 	defaultSpread = `{topologySpreadConstraints: [` + byHostname + `], affinity: {` + preferOtherZones + `}}`
 )
 
-// The zone constraint becomes an anti-affinity only if the user has neither changed the constraints nor set a
+// The zone constraint must become an anti-affinity only if the user has neither changed the constraints nor set a
 // podAntiAffinity.
 func TestSpread(t *testing.T) {
 	for _, test := range []struct {

@@ -15,7 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// There are volumes only on request. Their template has nothing that a new version of the chart would change.
+// Volumes must be opt-in. Claim templates are immutable, so they must not contain anything that changes with the
+// chart's version.
 func TestVolumeClaims(t *testing.T) {
 	for text, want := range map[string]string{
 		`{}`:                           "",
@@ -39,7 +40,7 @@ func TestVolumeClaims(t *testing.T) {
 	}
 }
 
-// Without volumes, evictions leave a pod that has the lot.
+// Without volumes, the disruption budget must keep at least one copy of the lot running.
 func TestBudgetKeepsLot(t *testing.T) {
 	for text, want := range map[string]string{
 		`replicas: 1`: "0",
@@ -56,11 +57,11 @@ func TestBudgetKeepsLot(t *testing.T) {
 	}
 }
 
-// Helm refuses an upgrade that would change the volumes, and accepts it when the StatefulSet is gone.
+// An upgrade that changes the volumes must be refused until the StatefulSet has been deleted.
 func TestUpgradeKeepsVolumes(t *testing.T) {
 	const (
 		says = "persistence: Kubernetes cannot change the volumes of the StatefulSet lot-parking; keep the old values, or"
-		on   = `persistence: {enabled: true, size: 1024Mi}` // Kubernetes stores 1Gi
+		on   = `persistence: {enabled: true, size: 1024Mi}` // Kubernetes normalizes this to 1Gi
 	)
 	api, config := newFakeAPI(t)
 	upgrade := func(text string) release { return release{"lot", values(t, text), true, config} }
@@ -78,8 +79,8 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 	}
 }
 
-// An install over the volumes of a Raft lot has forgotten the ledger, so no pod becomes ready. Helm accepts the correction.
-// While pods are ready it refuses, and its advice keeps the lot.
+// If a reinstall over a Raft lot's volumes omits the ledger, no pod becomes ready, so an upgrade must be allowed to
+// correct it. Once a pod is ready, the change must be refused, with advice that preserves the lot.
 func TestCorrectionOfLedger(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", values: values(t, `persistence: {enabled: true}`), cluster: config}.objects(t)...)
@@ -91,7 +92,7 @@ func TestCorrectionOfLedger(t *testing.T) {
 	expectError(t, otherPort, "reinstall with the new one (the volumes keep the lot)")
 }
 
-// With volumes, removed pods keep their votes. The notes warn if they may be a majority of the voters.
+// With volumes, removed pods remain Raft voters, so the notes must warn if scaling down could lose the quorum.
 func TestNotesOfScalingDown(t *testing.T) {
 	for _, c := range []struct {
 		values   string
@@ -118,7 +119,7 @@ func TestNotesOfScalingDown(t *testing.T) {
 	}
 }
 
-// The notes name the claims of an earlier installation, but not those that the running pods use.
+// The notes must warn about claims left by an earlier installation, but not about those that the running pods use.
 func TestNotesOfEarlierClaims(t *testing.T) {
 	const says = "WARNING: the pods will reuse volume claims from an earlier installation: data-lot-parking-0.\n"
 	api, config := newFakeAPI(t)
@@ -148,8 +149,8 @@ func TestNotesOfEarlierClaims(t *testing.T) {
 	expect("when the size of the volumes changes", true, false)
 }
 
-// A running release gets volumes, in the steps of docs/containers.md. Its lot then survives the crash of two pods, the
-// end of all pods, and the loss of a volume. Each new pod has a new address.
+// After a running release gains volumes as described in docs/containers.md, its lot must survive two pods crashing, all
+// pods stopping, and the loss of a volume. Every restarted pod gets a new address.
 func TestPodsWithVolumes(t *testing.T) {
 	needAddress(t, "127.0.0.2")
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -188,7 +189,7 @@ func testPodsWithVolumes(t *testing.T, ledger string) {
 			_ = pods[i].cmd.Process.Signal(signal)
 		}
 		for _, i := range numbers {
-			_ = pods[i].stop(syscall.Signal(0)) // only waits
+			_ = pods[i].stop(syscall.Signal(0)) // signal 0, so this only waits
 		}
 		launch(numbers...)
 		for _, p := range pods {
@@ -200,7 +201,7 @@ func testPodsWithVolumes(t *testing.T, ledger string) {
 	pods[0].exec(`track_entry "ABC 123" 1`)
 	pods[0].exec("await members 3 30s")
 	pods[0].exec("await converged 30s")
-	replace(syscall.SIGTERM, 1, 2) // scaling to one pod, and back
+	replace(syscall.SIGTERM, 1, 2) // scale down to one pod and back
 
 	v["persistence"] = map[string]any{"enabled": true}
 	objects = release{name: "lot", values: v}.objects(t)
@@ -216,7 +217,7 @@ func testPodsWithVolumes(t *testing.T, ledger string) {
 	replace(syscall.SIGTERM, 0, 1, 2)
 	pods[2].exec("track_entry STOPPED 1")
 
-	// The volume of one pod is lost.
+	// Lose one pod's volume.
 	pods[0].exec("await converged 30s")
 	_ = pods[1].stop(os.Kill)
 	if err := os.RemoveAll(filepath.Join(k.claims, "data-"+pods[1].name)); err != nil {
