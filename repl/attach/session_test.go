@@ -24,7 +24,7 @@ import (
 	"parking/repl/attach/wire"
 )
 
-// A scriptedSession calls a function for each command and each watch.
+// A scriptedSession delegates Exec and Watch to functions supplied by the test.
 type scriptedSession struct {
 	exec  func(ctx context.Context, opt repl.Options, out, remarks io.Writer) error
 	watch func(ctx context.Context, opt repl.Options, show func(string)) error
@@ -40,7 +40,7 @@ func (s *scriptedSession) Watch(ctx context.Context, opt repl.Options) func(func
 
 func (*scriptedSession) Complete(context.Context, string) []repl.Suggestion { return nil }
 
-// serveSession serves a session, and returns a client. stop ends the server, and returns the result of Serve.
+// serveSession runs s and connects a client. stop shuts s down and returns Serve's error.
 func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	t.Helper()
 	path := filepath.Join(testkit.ShortDir(t), "larry.sock")
@@ -59,7 +59,7 @@ func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	return dial(t, path), stop
 }
 
-// Each option reaches the node, for commands and for events. The node limits numbers that are too large.
+// Every field of repl.Options must survive the trip to the node, for both Exec and Watch. Oversized numbers must be clamped.
 func TestEachOptionReachesNode(t *testing.T) {
 	var got repl.Options
 	s := &scriptedSession{
@@ -88,7 +88,7 @@ func TestEachOptionReachesNode(t *testing.T) {
 		if (got.Document != nil) != (opt.Document != nil) || (document.String() == "a document") != (opt.Document != nil) {
 			t.Errorf("%s: the document is %q", what, &document)
 		}
-		got.Document, want.Document, got.Events = nil, nil, want.Events // a command has no events
+		got.Document, want.Document, got.Events = nil, nil, want.Events // Exec doesn't send Events
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the command gets the options %+v, want %+v", what, got, want)
 		}
@@ -131,7 +131,7 @@ func TestEachOptionReachesNode(t *testing.T) {
 	}
 }
 
-// failingWriter takes a few writes, and then fails.
+// failingWriter accepts w.left writes, then fails with w.err.
 type failingWriter struct {
 	left int
 	err  error
@@ -144,8 +144,8 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// If the terminal cannot write one of the texts, the command ends with this error, and the node cancels it. The client
-// still runs the next command.
+// If the client can't write any one of its three outputs, Exec must return that error and the node must cancel the
+// command. The client must remain usable.
 func TestTerminalCannotWrite(t *testing.T) {
 	ended := make(chan error, 1)
 	s := &scriptedSession{exec: func(ctx context.Context, opt repl.Options, out, remarks io.Writer) error {
@@ -171,8 +171,7 @@ func TestTerminalCannotWrite(t *testing.T) {
 	}
 }
 
-// Many terminals send commands while the node leaves. Each command gets one answer: that of the node, or an error which
-// says that the node has ended. Serve returns only after all commands.
+// Commands that race with a shutdown must get either a complete reply or ErrGone, and Serve must wait for all of them.
 func TestCommandsWhileNodeLeaves(t *testing.T) {
 	for round := range 5 {
 		var running, began atomic.Int32
@@ -213,7 +212,7 @@ func TestCommandsWhileNodeLeaves(t *testing.T) {
 	}
 }
 
-// The error of the session's events reaches the terminal, unless the node is leaving.
+// However the event stream ends, the client must see ErrGone. It must also see ErrLeaving, unless the stream failed.
 func TestErrorsOfEvents(t *testing.T) {
 	var result error
 	s := &scriptedSession{watch: func(context.Context, repl.Options, func(string)) error { return result }}
@@ -231,7 +230,7 @@ func TestErrorsOfEvents(t *testing.T) {
 	}
 }
 
-// The socket also carries other services. If the listener fails, Serve returns the error.
+// Other HTTP services must be able to share the socket with commands. If the listener fails, Serve must return its error.
 func TestServices(t *testing.T) {
 	services := make(map[string]http.Handler)
 	for i := range 3 {
@@ -269,8 +268,8 @@ func TestServices(t *testing.T) {
 	}
 }
 
-// Somebody removes or replaces the socket's file again and again. Each time, Renew makes a new one, and Accept goes
-// on. If Renew fails, the old listener still works. Close leaves the file of another socket.
+// However often the socket file is removed or replaced, Renew must recreate it without interrupting Accept. A failed
+// Renew must leave the old listener working, and Close must not remove another socket's file.
 func TestRenewAgainAndAgain(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	path := filepath.Join(dir, "s")

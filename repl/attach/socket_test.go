@@ -14,8 +14,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// listedByKernel reports whether /proc/net/unix lists the path. systemd-tmpfiles deletes sockets that this file does
-// not list.
+// listedByKernel reports whether path is in /proc/net/unix. systemd-tmpfiles deletes sockets that aren't.
 func listedByKernel(t *testing.T, path string) bool {
 	t.Helper()
 	f, err := os.Open("/proc/net/unix")
@@ -44,7 +43,7 @@ func TestListenBindsAtTheFinalPath(t *testing.T) {
 	}
 }
 
-// Terminals stay connected when the socket's file is removed, and new ones connect after Renew.
+// Existing connections must survive the socket file's removal, and new ones must work after Renew.
 func TestRenewAfterTheFileWasRemoved(t *testing.T) {
 	path := filepath.Join(testkit.ShortDir(t), "larry.sock")
 	s, err := Listen(path)
@@ -92,8 +91,8 @@ func TestRenewAfterTheFileWasRemoved(t *testing.T) {
 		t.Errorf("the old connection brings %d bytes, %v", n, err)
 	}
 
-	// The node moves the file when its cookie changes. The listener still accepts connections, and removes the file
-	// when it closes.
+	// A node renames its socket when the cookie changes. The listener must keep accepting, and remove the renamed file
+	// on Close.
 	moved := filepath.Join(filepath.Dir(path), "moved.sock")
 	if err := os.Rename(path, moved); err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func (lateEvent) Watch(ctx context.Context, _ repl.Options) func(func(string)) e
 	}
 }
 
-// A script prints an event that arrives shortly after the answer to its last command.
+// A script must not miss an event that arrives just after its last command finishes.
 func TestScriptWaitsForLastEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var shown []string

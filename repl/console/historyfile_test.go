@@ -14,13 +14,13 @@ import (
 	"parking/repl/prompt"
 )
 
-// loadHistory returns the history that a new prompt loads from the file.
+// loadHistory returns what a new prompt would recall from h.
 func loadHistory(h *historyFile) (*prompt.TypedLines, error) {
 	lines, err := h.read()
 	return prompt.NewTypedLines(lines...), err
 }
 
-// Several prompts can add lines at the same time without losing any.
+// Prompts that share a history file must not lose each other's lines.
 func TestConcurrentHistoryWriters(t *testing.T) {
 	h := &historyFile{path: filepath.Join(t.TempDir(), "parking.history"), createMissing: true}
 	var all sync.WaitGroup
@@ -47,8 +47,8 @@ func TestConcurrentHistoryWriters(t *testing.T) {
 	}
 }
 
-// An editor may have saved the history file in another format. The prompt loads the lines that it can read, and keeps
-// the other lines in the file.
+// An editor may have saved the history in another encoding. The prompt must recall the lines it can decode, and
+// preserve the rest in the file.
 func TestHistoryEncodings(t *testing.T) {
 	many := make([]string, prompt.MaxHistory+1)
 	for i := range many {
@@ -95,7 +95,8 @@ func TestHistoryEncodings(t *testing.T) {
 	}
 }
 
-// The prompt does not change a history file that it cannot read completely. The error says how to repair the file.
+// The prompt must not rewrite a history file that is too long, read-only or not a regular file. The error must say how
+// to fix it.
 func TestUnusableHistories(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -117,7 +118,7 @@ func TestUnusableHistories(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, want)
 		}
 	}
-	for _, name := range []string{"long", "read-only"} { // the prompt still loads the latest line
+	for _, name := range []string{"long", "read-only"} { // the latest line must still load
 		h := &historyFile{path: at(name)}
 		if past, _ := loadHistory(h); !strings.HasSuffix(strings.Join(past.Lines(), "\n"), "gates") {
 			t.Errorf("%s: the latest line is missing among %d", name, len(past.Lines()))
@@ -128,7 +129,7 @@ func TestUnusableHistories(t *testing.T) {
 	}
 }
 
-// If the history file is a symbolic link, the prompt writes to the target and keeps the link.
+// Saving must write through a symlink, not replace it.
 func TestHistoryBehindSymlink(t *testing.T) {
 	dir := t.TempDir()
 	path, elsewhere := filepath.Join(dir, "parking.history"), filepath.Join(dir, "elsewhere")
@@ -147,7 +148,7 @@ func TestHistoryBehindSymlink(t *testing.T) {
 	}
 }
 
-// If the disk is full, the prompt keeps the lines that the history file has already.
+// A full disk must not destroy the existing history.
 func TestHistoryOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "parking.history", func(path string) error {
 		h := &historyFile{path: path, createMissing: true}

@@ -10,7 +10,7 @@ import (
 	"parking/repl/settings"
 )
 
-// sudo may keep HOME. The history and the directories that root creates there still belong to the user.
+// sudo may preserve HOME, so the history file and directories that root creates there must belong to the user.
 func TestHistoryUnderSudo(t *testing.T) {
 	const user = 4321
 	home := t.TempDir()

@@ -16,7 +16,7 @@ func TestRunPager(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for pager, want := range map[string]string{ // "": the caller must print the answer
+	for pager, want := range map[string]string{ // want is "" if the caller must print the output itself
 		"less":            "FX -R\n" + coloured,
 		"~/less --tabs=4": "FX -R --tabs=4\n" + coloured,
 		"'my pager'":      "FX\n" + plain,

@@ -14,9 +14,9 @@ import (
 	"parking/repl/settings"
 )
 
-// Without --bind, a node listens at an address that its peers can reach.
+// Without --bind, a node must pick a local address that its peers can reach, falling back to loopback.
 func TestAddressTowardsPeers(t *testing.T) {
-	source := func(to netip.Addr) (netip.Addr, error) { // simulates a host with the addresses 10.0.0.2 and fd00::2
+	source := func(to netip.Addr) (netip.Addr, error) { // a fake routing table
 		switch {
 		case to == netip.MustParseAddr("192.0.2.1"):
 			return netip.Addr{}, errors.New("no route")
@@ -57,8 +57,8 @@ func testDirectory(path string, id discover.ID) *directory {
 	return &directory{path: path, ownID: id, notedNodes: make(map[discover.ID]bool), note: func(string) {}}
 }
 
-// If --bind contains no address, a node listens at an address that its peers can reach. The peers are the nodes in
-// --join, or the nodes on this host that have the same cluster and cookie.
+// Unless it is given an IP address, a node must listen on one that its peers can reach. The peers are the --join nodes,
+// or else local nodes with the same cluster and cookie.
 func TestListenAddress(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	if err := os.Chmod(dir, 0o700); err != nil {
@@ -110,7 +110,7 @@ func TestListenAddress(t *testing.T) {
 	}
 }
 
-// silentSeeds is a DNS server that never answers.
+// silentSeeds stands in for a DNS server that never responds.
 type silentSeeds struct{}
 
 func (silentSeeds) Seeds(ctx context.Context) ([]string, error) {
@@ -120,7 +120,7 @@ func (silentSeeds) Seeds(ctx context.Context) ([]string, error) {
 
 func (silentSeeds) String() string { return "lot.test" }
 
-// Cancelling the context ends the DNS requests of a starting node.
+// A starting node's DNS lookups must stop when its context is cancelled.
 func TestContextEndsLookUps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

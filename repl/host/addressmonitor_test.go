@@ -20,19 +20,19 @@ import (
 	"parking/node/member"
 )
 
-// movingHost runs an addressMonitor on a simulated host, which can lose the node's address.
+// movingHost runs an addressMonitor on a fake host that can lose the node's address.
 type movingHost struct {
 	*addressMonitor
-	moved   atomic.Bool // whether the host has moved to another network and lost the node's address
-	offline atomic.Bool // whether the host has no network at all
+	moved   atomic.Bool // the host is on another network, without the node's address
+	offline atomic.Bool // the host has no network at all
 	hasDisk bool
 	log     bytes.Buffer
 	notices []string
 	stop    context.CancelFunc
-	ended   chan error // receives the result of the addressMonitor
+	ended   chan error // receives run's result
 }
 
-// newMovingHost starts an addressMonitor. newAddr returns the address that the node would have after a restart.
+// newMovingHost starts the monitor. newAddr returns the address that the node would get after a restart.
 func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) netip.Addr) *movingHost {
 	q := &movingHost{ended: make(chan error, 1)}
 	q.addressMonitor = &addressMonitor{
@@ -62,11 +62,11 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 	return q
 }
 
-// getsOtherAddress is a newAddr for nodes whose --bind does not name one address.
+// getsOtherAddress is the newAddr of a node that isn't bound to a specific address.
 func getsOtherAddress(*movingHost) netip.Addr { return netip.MustParseAddr("10.9.9.9") }
 
-// A service logs once that its address is lost and once that the address is back. The service keeps running, because a
-// restart would not give it a better address.
+// If a restart wouldn't give it a better address, a service that loses its address must keep running, but report that
+// it isn't ready. It must log the loss and the recovery once each.
 func TestLostAddress(t *testing.T) {
 	for name, newAddr := range map[string]func(*movingHost) netip.Addr{
 		"a given address":  func(q *movingHost) netip.Addr { return q.ip },
@@ -95,8 +95,7 @@ func TestLostAddress(t *testing.T) {
 	}
 }
 
-// A service that has lost its address ends if a restart would give it another address. It keeps running if the old
-// address comes back within addressTimeout.
+// A service must exit if a restart would give it a new address, but only once its old one has been gone for addressTimeout.
 func TestServiceEndsIfItsAddressChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newMovingHost(t, true, getsOtherAddress)
@@ -119,8 +118,8 @@ func TestServiceEndsIfItsAddressChanges(t *testing.T) {
 	})
 }
 
-// A node with a prompt never ends because of its address, because its user would lose the lot. Once the host has
-// another address, the node tells the user how to use it. When the old address is back, the node says so.
+// An interactive node must not exit over a lost address, which could cost its user the lot. Instead it must explain how
+// to switch once the host has a new address, and report when the old one returns.
 func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	const advice = "start this node again as before but with --sname larry"
 	for _, c := range []struct {
@@ -171,7 +170,8 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	}
 }
 
-// load brings back vehicles that have left. So a node advises it only if a restart can lose vehicles, and says this.
+// "load" can resurrect vehicles that have left, so a node must suggest it only if a restart could lose vehicles, and
+// then with a caveat.
 func TestAdviceAfterLostAddress(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -210,8 +210,7 @@ func TestMajorityElsewhere(t *testing.T) {
 	}
 }
 
-// While a host lacks the node's address, the node sends no packets and opens no connections, because nobody could
-// answer.
+// While its address is lost, a node must neither send packets nor dial, since no reply could reach it.
 func TestLostAddressIsNotUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, time.Millisecond)

@@ -8,8 +8,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// During a rotation, a node cannot write the new cookie to its file, because the disk is full. It says where the user
-// must put the cookie. Later it can write the cookie.
+// If the disk is full during a rotation, the cookie file must stay intact and the error must say where to put the new
+// cookie. A retry must work once there is space.
 func TestKeepCookieOnFullDisk(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		path := filepath.Join(d.Dir, "cookie")

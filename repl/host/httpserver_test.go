@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// The web server answers a probe even if many clients keep their connections open. It also completes a long request
-// that began earlier.
+// Idle connections must not lock out probes, or displace a slow request in flight.
 func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 	for _, c := range []struct{ name, request string }{
 		{"clients after one request", "GET /livez HTTP/1.1\r\nHost: larry\r\n\r\n"},
@@ -79,8 +78,8 @@ func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 				}
 			}
 			close(goOn)
-			// A connection with half a request is busy. If too many connections are busy, the server closes the one
-			// whose request began first, which is /long.
+			// Half-sent requests count as busy. When too many connections are busy, the server evicts the oldest
+			// request, which is /long.
 			if err := <-long; err != nil && c.request != "GET /livez HT" {
 				t.Error(err)
 			}
@@ -88,7 +87,7 @@ func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 	}
 }
 
-// A closingConn is a connection that remembers whether it is closed.
+// A closingConn records whether it was closed.
 type closingConn struct {
 	net.Conn
 	isClosed bool
@@ -99,7 +98,7 @@ func (c *closingConn) Close() error {
 	return nil
 }
 
-// Each connection beyond the limit costs one other connection, and not two.
+// Each connection over the limit must evict exactly one other, the oldest.
 func TestLimitClosesOneConnection(t *testing.T) {
 	var l connLimiter
 	conns := make([]closingConn, maxWebConns+3)

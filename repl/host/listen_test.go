@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// bindAsOnMacOS imitates a bind next to another program's wildcard listener.
+// bindAsOnMacOS mimics macOS, where SO_REUSEADDR allows a bind alongside another program's wildcard listener.
 func bindAsOnMacOS(at netip.AddrPort, reuseAddr int) bool { return reuseAddr == 1 || canBind(at, 0) }
 
 // listenAndLoopback returns a listener on a free port, and the same port on 127.0.0.1.

@@ -8,15 +8,14 @@ import (
 	"testing"
 )
 
-// Running nodes hold a shared lock on their history directory, because systemd-tmpfiles does not clean a locked
-// directory.
+// systemd-tmpfiles skips locked directories, so the history directory must stay locked until the last node releases it.
 func TestLockSharedStopsCleaners(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "history")
 	first, err := lockShared(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := lockShared(dir) // the lock of a second node
+	second, err := lockShared(dir) // a second node
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"parking/repl/settings"
 )
 
-// Writing to the log never blocks, even if nobody reads the output.
+// Logging must not block when nobody reads the output. Excess lines must be dropped, and the loss reported.
 func TestLogBufferNeverBlocks(t *testing.T) {
 	out, in := io.Pipe()
 	l := NewLogBuffer(in, new(settings.Settings))
@@ -21,12 +21,12 @@ func TestLogBufferNeverBlocks(t *testing.T) {
 		if _, err := io.WriteString(l, "line\n"); err != nil {
 			t.Fatal(err)
 		}
-		if i == 0 { // otherwise the buffer could get room again after it has dropped lines
+		if i == 0 { // otherwise a slot could free up after the first drop
 			testkit.Await(t, "the goroutine to take the first line", func() bool { return len(l.lines) == 0 })
 		}
 	}
 	buf := make([]byte, 64)
-	for range 2 { // after two reads, the buffer has room for another line
+	for range 2 { // two reads guarantee room for another line
 		if n, err := out.Read(buf); err != nil || string(buf[:n]) != "line\n" {
 			t.Fatal(string(buf[:n]), err)
 		}
@@ -50,7 +50,7 @@ func TestLogBufferReportsLinesLostAtTheEnd(t *testing.T) {
 		for i := range maxBufferedLines + 3 {
 			_, _ = io.WriteString(l, "line\n")
 			if i == 0 {
-				synctest.Wait() // now the goroutine of the buffer has taken this line and blocks on the pipe
+				synctest.Wait() // until the writer goroutine has taken this line and blocked on the pipe
 			}
 		}
 		go func() {

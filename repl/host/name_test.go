@@ -28,7 +28,8 @@ var (
 	harrysFallback = storedLot{name: "harry", cluster: "ours", isFallback: true}
 )
 
-// TestFreeNameRetries checks how RunUnderFreeName reacts to each way in which the node can fail to start.
+// RunUnderFreeName must move on to the next name if one is taken or its lot is unusable, but never replace a damaged
+// lot with an empty one.
 func TestFreeNameRetries(t *testing.T) {
 	errOther := errors.New("something else")
 	errLot := refusedLotError{errors.New("bad lot")}
@@ -122,14 +123,14 @@ func TestFreeNameRetries(t *testing.T) {
 	}
 }
 
-// TestFreeNameWithUnreachableJoin checks whether a node waits, starts or fails when the --join node is down.
+// When the --join node is down, an unnamed node must wait, start or fail, depending on its flags and stored lots.
 func TestFreeNameWithUnreachableJoin(t *testing.T) {
 	down := reservedAt(t, "127.0.0.1")
 	_, busy := listenAndLoopback(t, "tcp", "127.0.0.1:0")
 	tests := map[string]struct {
 		lots  []storedLot
 		flags []string
-		want  string // part of the outcome
+		want  string // a substring of the outcome
 	}{
 		"no lot":             {want: "waits"},
 		"larry's lot":        {lots: []storedLot{larrysLot}, want: "waits"},
@@ -216,7 +217,7 @@ func (l storedLot) create(t *testing.T, parent string) {
 	}
 }
 
-// unnamedSettings returns the settings of a node in the cluster "ours" that has no --sname, and these lots in --data.
+// unnamedSettings returns settings for a node in cluster "ours" with no --sname, and with lots stored in --data.
 func unnamedSettings(t *testing.T, lots []storedLot, args ...string) *settings.Settings {
 	t.Helper()
 	data := t.TempDir()

@@ -15,7 +15,7 @@ import (
 	"parking/repl/lab/page"
 )
 
-// A waitingCluster runs commands that end only when somebody cancels them.
+// A waitingCluster's commands block until they are cancelled.
 type waitingCluster struct {
 	page.Cluster
 	started chan struct{}
@@ -27,7 +27,7 @@ func (c waitingCluster) ExecOn(ctx context.Context, _, _ string) (answer string,
 	return context.Cause(ctx).Error(), lot.Refused
 }
 
-// When a page ends, its users get an answer to the commands that still run.
+// Commands in flight must still get a reply when the page's server shuts down.
 func TestPageAnswersWhenItEnds(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -67,8 +67,8 @@ func TestPageAnswersWhenItEnds(t *testing.T) {
 	}
 }
 
-// If the page listens on all addresses of the host, the printed address is one that other machines can reach, and
-// tickets lead to loopback.
+// A page on a wildcard address must print a URL that other machines can reach, but point its one-time links (tickets)
+// at loopback.
 func TestPageAddress(t *testing.T) {
 	for _, c := range []struct{ at, printed, local string }{
 		{"0.0.0.0:4000", "10.0.0.5:4000", "127.0.0.1"},
@@ -85,7 +85,7 @@ func TestPageAddress(t *testing.T) {
 	}
 }
 
-// An addrListener only has an address.
+// An addrListener is a stub that implements only Addr.
 type addrListener struct {
 	net.Listener
 	addr net.Addr

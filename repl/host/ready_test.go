@@ -19,7 +19,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// startingNode is a fake node that becomes ready at the time readyAt. Until then, WaitsFor says why it is not ready.
+// startingNode is a fake node whose WaitsFor returns reason until readyAt.
 type startingNode struct {
 	readyAt time.Time
 	reason  func() string
@@ -70,8 +70,8 @@ func TestAttachWaitsForNode(t *testing.T) {
 	}
 }
 
-// attach prints why a node is not ready, but at most once in five seconds. It stops waiting when the node
-// ends or the user gives up.
+// Even if the reason keeps changing, attach must print it at most once every five seconds. It must stop waiting when
+// the user gives up or the node exits.
 func TestAttachLimitsRemarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -92,7 +92,7 @@ func TestAttachLimitsRemarks(t *testing.T) {
 	})
 }
 
-// unreadyNode is a fake node that never becomes ready. It counts the calls of WaitsFor.
+// unreadyNode never becomes ready, and counts calls to WaitsFor.
 type unreadyNode struct{ calls int }
 
 func (u *unreadyNode) WaitsFor(context.Context) (string, error) {
@@ -113,7 +113,7 @@ func TestAttachPollsAtSteadyPace(t *testing.T) {
 	})
 }
 
-// pausedNode is a fake node that never answers.
+// pausedNode is a fake node that never responds.
 type pausedNode struct{}
 
 func (pausedNode) WaitsFor(ctx context.Context) (string, error) {
@@ -121,7 +121,7 @@ func (pausedNode) WaitsFor(ctx context.Context) (string, error) {
 	return "", ctx.Err()
 }
 
-// attach gives up after AttachTimeout if the node does not answer at all.
+// AttachTimeout must apply even if the node never responds.
 func TestAttachToPausedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()

@@ -39,7 +39,7 @@ func TestSharesCookie(t *testing.T) {
 	}
 }
 
-// The entry of a node has both cookies of a rotation.
+// During a rotation, a node's record in the runtime directory must list both cookies' fingerprints.
 func TestEntryDuringRotation(t *testing.T) {
 	const old, next = "0123456789abcdef", "fedcba9876543210"
 	dir, id := testkit.ShortDir(t), discover.ID{Name: "larry", Cluster: "parking", Fingerprint: old}
@@ -54,7 +54,8 @@ func TestEntryDuringRotation(t *testing.T) {
 	}
 }
 
-// A service without XDG_RUNTIME_DIR is reported to those who have the variable, but not joined.
+// A service started without XDG_RUNTIME_DIR uses the default directory. A user who has the variable set must be told
+// how to reach it, rather than be connected silently.
 func TestNodeInDefaultDirectory(t *testing.T) {
 	dir, err := discover.RuntimeDir("", "")
 	testkit.Needs(t, "the default runtime directory", err)
@@ -79,7 +80,7 @@ func TestNodeInDefaultDirectory(t *testing.T) {
 	}
 }
 
-// register creates the files of a running node.
+// register fakes a running node by creating its files in dir.
 func register(t *testing.T, dir string, id discover.ID) *discover.Reservation {
 	t.Helper()
 	r, err := discover.ReserveName(dir, id)

@@ -13,7 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Under strace, the state of a paused process and that of a thread in a system call have the same letter.
+// Under strace, /proc shows the same state for a paused process as for a thread that the tracer is holding. isStopped
+// must tell them apart.
 func TestPauseUnderTracer(t *testing.T) {
 	if os.Getenv("TEST_TRACED") != "" {
 		fmt.Fprintf(os.Stderr, "process %d runs\n", os.Getpid())
@@ -38,7 +39,7 @@ func TestPauseUnderTracer(t *testing.T) {
 		pid, tracer := startTraced(t)
 		tracer.Signal(syscall.SIGSTOP)
 		testkit.Await(t, "the tracer stops", func() bool { stopped, _ := isStopped(tracer.Pid); return stopped })
-		syscall.Tgkill(pid, pid, syscall.SIGURG) // the thread waits until its tracer has seen the signal
+		syscall.Tgkill(pid, pid, syscall.SIGURG) // blocks the thread until the stopped tracer handles it
 		testkit.Await(t, "the thread waits", func() bool {
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 			return strings.Contains(string(status), "tracing stop")
@@ -60,7 +61,7 @@ func startTraced(t *testing.T, flags ...string) (pid int, tracer *os.Process) {
 	return pid, c.Process
 }
 
-// A process that has ended never stops, like one that hangs in the kernel.
+// stopProcess must time out if SIGSTOP has no effect. A zombie stands in for a process stuck in the kernel.
 func TestPauseOfProcessThatDoesNotStop(t *testing.T) {
 	c := exec.Command(os.Args[0], "-test.list=^$")
 	if err := c.Start(); err != nil {

@@ -24,7 +24,7 @@ import (
 	"parking/repl/settings"
 )
 
-// A pageCluster is the cluster of a page in these tests. Its hub has no nodes.
+// A pageCluster is a stub cluster whose hub has no nodes.
 type pageCluster struct {
 	page.Cluster
 	hub *watch.Hub
@@ -32,7 +32,7 @@ type pageCluster struct {
 
 func (c pageCluster) Hub() *watch.Hub { return c.hub }
 
-// A keeperTest has the pageKeepers of several nodes, which share a runtime directory.
+// A keeperTest simulates nodes that share a runtime directory, each with a pageKeeper.
 type keeperTest struct {
 	*testing.T
 	dir string
@@ -43,7 +43,7 @@ func newKeeperTest(t *testing.T) keeperTest {
 	return keeperTest{t, testkit.ShortDir(t)}
 }
 
-// start reserves the name of a node, and returns its pageKeeper. The node runs until the test calls end.
+// start registers a fake node, which counts as running until end is called.
 func (t keeperTest) start(name, cluster string) (k *pageKeeper, end func()) {
 	t.Helper()
 	id := discover.ID{Name: name, Cluster: cluster, Fingerprint: "0123456789abcdef"}
@@ -61,13 +61,13 @@ func (t keeperTest) start(name, cluster string) (k *pageKeeper, end func()) {
 	}, slog.New(slog.DiscardHandler)}, func() { _ = r.Release() }
 }
 
-// reservedAt returns an address whose port stays free while a page moves from one node to another.
+// reservedAt returns ip with a port reserved for this test, so that no other process takes it while nothing is listening.
 func reservedAt(t testing.TB, ip string) string {
 	t.Helper()
 	return net.JoinHostPort(ip, strconv.Itoa(testkit.ReservePorts(t)))
 }
 
-// serve serves a page at any free port. The page counts as used. The function stop ends the server.
+// serve serves a page with the key "KEY" on a reserved port, and marks it as open in a browser.
 func (t keeperTest) serve(k *pageKeeper) (p *PageServer, stop func()) {
 	t.Helper()
 	l, _, err := k.listen(t.Context(), netip.MustParseAddrPort(reservedAt(t, "127.0.0.1")), false)
@@ -79,7 +79,7 @@ func (t keeperTest) serve(k *pageKeeper) (p *PageServer, stop func()) {
 	return p, t.run(func(ctx context.Context) { _ = k.serve(ctx, p, false) })
 }
 
-// run calls f in the background. The function stop ends its context, and waits until f has returned.
+// run calls f in a goroutine. stop, which also runs at cleanup, cancels f's context and waits for it.
 func (t keeperTest) run(f func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -92,7 +92,7 @@ func (t keeperTest) run(f func(context.Context)) (stop func()) {
 	return stop
 }
 
-// get sends a request to the page at a port.
+// get requests path from the page at port, authenticating with "KEY".
 func (t keeperTest) get(port netip.AddrPort, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+port.String()+"/ui/"+path, nil)
 	if err != nil {
@@ -102,7 +102,7 @@ func (t keeperTest) get(port netip.AddrPort, path string) (*http.Response, error
 	return http.DefaultClient.Do(r)
 }
 
-// serverAt returns the name of the node that serves the page at a port to browsers with the key.
+// serverAt returns the name of the node serving the page at port, or "" if there is none or it rejects the key.
 func (t keeperTest) serverAt(port netip.AddrPort) string {
 	answer, err := t.get(port, "info")
 	if err != nil {
@@ -121,8 +121,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// When a node ends, one of the others serves its page at the same port, with the same key. When this one ends, too, the
-// next one does. A new node gets the port and the key back.
+// When a node exits, another must take over its page with the same port and key, and so on as each stand-in exits. The
+// original node must get both back when it restarts.
 func TestPageMovesOn(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, endLarry := k.start("larry", "parking")
@@ -135,7 +135,7 @@ func TestPageMovesOn(t *testing.T) {
 	var ended wait.Signal
 	stops := make(map[string]func())
 	for _, name := range []string{"gary", "harry"} {
-		// The others must already run while a browser shows the page.
+		// A record is stale unless it was touched after a running node started, so start these first.
 		other, end := k.start(name, "parking")
 		stopOther := k.run(func(ctx context.Context) { other.takeOver(ctx, &ended) })
 		stops[name] = func() { stopOther(); end() }
@@ -167,7 +167,7 @@ func TestPageMovesOn(t *testing.T) {
 	_ = l.Close()
 }
 
-// A browser that came in by a ticket goes on at the node that takes the page over, which can still revoke its pass.
+// A browser admitted by a ticket must keep its access after a takeover, and reusing the ticket must still revoke that access.
 func TestTicketsMoveWithPage(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -202,8 +202,8 @@ func TestTicketsMoveWithPage(t *testing.T) {
 	}
 }
 
-// standIn serves a page at any free port of an IP address, in place of a node that has ended. It returns when a node that
-// starts can find the record. The channel ended closes when the stand-in has closed the port.
+// standIn serves a page on ip as if k had taken it over, and returns once a starting node could find its record. ended
+// is closed when the stand-in gives up the port.
 func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ended <-chan struct{}) {
 	t.Helper()
 	l, err := net.Listen("tcp", reservedAt(t, ip))
@@ -211,12 +211,12 @@ func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ende
 	p, done := k.newServer(l, "KEY"), make(chan struct{})
 	p.MarkUsed()
 	t.run(func(ctx context.Context) { _ = k.serve(ctx, p, true); close(done) })
-	// The clock of the file system is coarse, so a new record can look older than its node.
+	// File timestamps are coarse, so a new record can look older than its node, and hence stale.
 	testkit.Await(t, "the stand-in has written a record", func() bool { return os.Chtimes(k.path(portOf(p)), time.Now(), time.Now()) == nil })
 	return portOf(p), done
 }
 
-// A node gets its port and its key back, however it spells the address, and also if it moves to or from all addresses.
+// A restarted node must reclaim its port and key however its address is spelt, even if it switches to or from a wildcard.
 func TestNodeReturnsWithAnySpelling(t *testing.T) {
 	for _, c := range []struct{ before, after string }{
 		{"0.0.0.0", "0.0.0.0"}, {"0.0.0.0", "::"}, {"::", "0.0.0.0"}, {"0.0.0.0", "127.0.0.1"}, {"127.0.0.1", "0.0.0.0"},
@@ -240,7 +240,7 @@ func TestNodeReturnsWithAnySpelling(t *testing.T) {
 	}
 }
 
-// If nobody has taken the page over, the node still finds its key. No record of the former address remains.
+// A node that restarts before any takeover must still recover its key, and remove the record for its previous address.
 func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -264,7 +264,7 @@ func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	}
 }
 
-// A node that returns at once can find the port at a stand-in that has not written its record yet.
+// A node that restarts immediately must reclaim its port, even from a stand-in that hasn't written its record yet.
 func TestNodeReturnsDuringTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -279,7 +279,7 @@ func TestNodeReturnsDuringTakeover(t *testing.T) {
 	k.run(func(ctx context.Context) {
 		for exists(gary.path(portOf(p))) && wait.For(ctx, time.Millisecond) {
 		}
-		_ = standIn.Close() // as takeOver does if the record is gone
+		_ = standIn.Close() // as takeOver does once the record is gone
 	})
 	l, earlier, err := larry.listen(t.Context(), portOf(p), false)
 	if err != nil || earlier.Key != "KEY" {
@@ -288,7 +288,7 @@ func TestNodeReturnsDuringTakeover(t *testing.T) {
 	_ = l.Close()
 }
 
-// A stand-in keeps its page if the new node cannot use the port anyway, or does not need it.
+// A stand-in must keep its page if the new node can't bind its own address anyway, or doesn't conflict with the stand-in's.
 func TestStandInStays(t *testing.T) {
 	for _, c := range []struct{ standIn, node string }{{"0.0.0.0", "192.0.2.77"}, {"::1", "127.0.0.1"}} {
 		t.Run(c.standIn, func(t *testing.T) {
@@ -307,7 +307,7 @@ func TestStandInStays(t *testing.T) {
 	}
 }
 
-// A node that starts does not ask another node for its own page.
+// A starting node must not take a page from the live node that owns it.
 func TestPageOfLiveNodeStays(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")
@@ -327,8 +327,8 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 	}
 }
 
-// A node leaves a page alone if its cluster has ended in the meantime, or if it belongs to another cluster. It also
-// leaves the port alone if another program uses it.
+// A node must ignore another cluster's records, keep a record whose port is held by another program, and delete those
+// left from before its whole cluster stopped.
 func TestOtherRecords(t *testing.T) {
 	k := newKeeperTest(t)
 	old, endOld := k.start("old", "parking")
@@ -360,7 +360,8 @@ func TestOtherRecords(t *testing.T) {
 	}
 }
 
-// Without a browser, a page has no record, so no other node takes it over. A stand-in closes the port.
+// A page must have a record only if a browser has opened it, or unused pages would be taken over. An unused stand-in
+// must release the port.
 func TestUnusedPagesEnd(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// A page at the default address finds a port, however many are in use. A port that the user has chosen does not move.
+// By default, a page must find a free port however many are taken. A port that the user chose must not be swapped for
+// another.
 func TestListenUIFindsFreePort(t *testing.T) {
 	first, err := ListenUI(netip.MustParseAddrPort("127.0.0.1:0"), false)
 	if err != nil {
