@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// While Close waits for a busy gate, the keeper starts no other gate. After Close no gate runs.
+// A gate that started while Close was waiting for a busy one would outlive the keeper, so Start must refuse.
 func TestNoGateStartsWhileItsKeeperCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{delay: time.Second}
 		k := c.keeper()
 		k.Start(1)
 		go func() { _, _ = k.Pass(t.Context(), 1, Passage{Plate: "A"}) }()
-		synctest.Wait() // until the gate handles the vehicle
+		synctest.Wait() // until the gate is busy with the vehicle
 		closed := make(chan struct{})
 		go func() {
 			defer close(closed)
 			k.Close()
 		}()
-		synctest.Wait() // until Close waits for the gate
+		synctest.Wait() // until Close is blocked on the gate
 		select {
 		case <-closed:
 			t.Fatal("Close did not wait for the gate at work")
@@ -31,7 +31,7 @@ func TestNoGateStartsWhileItsKeeperCloses(t *testing.T) {
 		<-closed
 		if on := k.Running(); len(on) > 0 {
 			t.Errorf("after Close the gates %v run", on)
-			k.Close() // synctest waits for the goroutines of these gates
+			k.Close() // stop them, or synctest would wait for their goroutines
 		}
 	})
 }

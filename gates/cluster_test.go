@@ -11,8 +11,7 @@ import (
 	"parking/lot"
 )
 
-// A fakeCluster runs one controller for each node. Its nodes share their members and claims, unless a
-// partition divides the cluster.
+// A fakeCluster runs one controller per node. Claims replicate instantly, except across a partition.
 type fakeCluster struct {
 	t     *testing.T
 	mu    sync.Mutex
@@ -23,19 +22,19 @@ type fakeNode struct {
 	*Controller
 	cluster *fakeCluster
 	site    lot.Site
-	crashed bool            // the node has crashed
+	crashed bool
 	cutOff  map[string]bool // nodes on the other side of a partition
-	split   []lot.GateID    // the gates that OnSplit has reported
+	split   []lot.GateID    // gates reported to OnSplit
 
-	isMinority  bool        // the node has no quorum
-	refusal     error       // the ledger of this node refuses all requests with this error
-	last        lot.Request // the last request to the ledger of this node
-	announced   sync.Map    // the gates that run, according to OnRun
+	isMinority  bool        // makes HasQuorum return false
+	refusal     error       // if set, Record fails with this error
+	last        lot.Request // the last request that Record accepted
+	announced   sync.Map    // the set of running gates, according to OnRun
 	passed      map[lot.GateID]lot.Passed
-	isForgetful bool // the node has not joined yet
+	isForgetful bool // makes Joined return false
 }
 
-// startCluster starts the named nodes one after the other.
+// startCluster starts the named nodes in order, so the first one claims every gate.
 func startCluster(t *testing.T, gates int, names ...string) *fakeCluster {
 	w := &fakeCluster{t: t, nodes: make(map[string]*fakeNode)}
 	for _, name := range names {
@@ -83,7 +82,7 @@ func clone(claims map[lot.GateID][]Claim) map[lot.GateID][]Claim {
 	return c
 }
 
-// settle wakes all controllers several times, so that each reacts to the claims of the others.
+// settle wakes every controller several times, so that they can react to each other's claims.
 func (w *fakeCluster) settle() {
 	for range 4 {
 		for _, n := range w.nodes {
@@ -108,7 +107,7 @@ func (n *fakeNode) members() (members []Member) {
 	return members
 }
 
-// Record implements lot.Ledger. On all nodes that n reaches, a new claim replaces the older claims to the gate.
+// Record implements lot.Ledger. A claim with a higher epoch replaces the gate's claims on every node that n can reach.
 func (n *fakeNode) Record(_ context.Context, r lot.Request) (lot.Receipt, error) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -129,7 +128,7 @@ func (n *fakeNode) Record(_ context.Context, r lot.Request) (lot.Receipt, error)
 	return lot.Receipt{}, nil
 }
 
-// refuseAll makes the ledger of this node refuse all requests from now on, or none if err is nil.
+// refuseAll makes Record fail with err. A nil err restores it.
 func (n *fakeNode) refuseAll(err error) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -146,7 +145,7 @@ func (n *fakeNode) Site() lot.Site {
 
 func (n *fakeNode) Passed() map[lot.GateID]lot.Passed { return n.passed }
 
-// heal ends a partition and gives all claims to all nodes.
+// heal ends the partition and merges the nodes' claims.
 func (w *fakeCluster) heal() {
 	w.mu.Lock()
 	all := make(map[lot.GateID][]Claim)
@@ -179,7 +178,7 @@ func (n *fakeNode) Ping(_ context.Context, node string) error {
 	return err
 }
 
-// fakePeers implements Peers. It calls the controllers of the other nodes directly.
+// fakePeers implements Peers by calling the other controllers directly.
 type fakePeers struct{ *fakeNode }
 
 func (n fakePeers) Pass(ctx context.Context, node string, g lot.GateID, p Passage) (r lot.Receipt, err error) {
@@ -214,7 +213,7 @@ func (n fakePeers) Take(ctx context.Context, node string, g lot.GateID, reason s
 	return o.Take(ctx, n.Self.Node, g, reason)
 }
 
-// checkEachRunsOnce checks that each gate runs on exactly one live node.
+// checkEachRunsOnce fails the test unless each gate runs on exactly one live node and OnRun has kept track of it.
 func (w *fakeCluster) checkEachRunsOnce(when string) {
 	w.t.Helper()
 	runs := make(map[lot.GateID][]string)
@@ -239,7 +238,7 @@ func (w *fakeCluster) checkEachRunsOnce(when string) {
 	}
 }
 
-// wantAll checks that all gates run on the named node, and on no other.
+// wantAll lets the cluster settle, then checks that only the named node runs gates.
 func (w *fakeCluster) wantAll(when, name string) {
 	w.t.Helper()
 	w.settle()

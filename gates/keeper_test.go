@@ -13,11 +13,11 @@ import (
 	"parking/lot"
 )
 
-// A fakeBook counts the vehicles that enter. It refuses exits, and panics if the plate is BUG.
+// A fakeBook counts entering vehicles. It refuses exits and panics on the plate BUG.
 type fakeBook struct {
 	entries atomic.Int64
-	delay   time.Duration // how long the book takes to answer
-	crashes atomic.Int64  // the number of crashes that the keeper has reported
+	delay   time.Duration // how long each booking takes
+	crashes atomic.Int64  // crashes reported by the keeper
 }
 
 func (c *fakeBook) keeper() *Keeper[int64] {
@@ -64,7 +64,7 @@ func TestStartPassStop(t *testing.T) {
 	})
 }
 
-// A panic in the book stops neither the gate nor the other gates, and the sender gets ErrCrashed.
+// A panic while booking a vehicle must reach the caller as ErrCrashed. Afterwards that gate and the others must still work.
 func TestGateRestartsAfterCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{}
@@ -83,22 +83,22 @@ func TestGateRestartsAfterCrash(t *testing.T) {
 				t.Errorf("gate %d after the crashes: %v", g, err)
 			}
 		}
-		synctest.Wait() // the keeper reports a crash after the restart
+		synctest.Wait() // a crash is reported only after the restart
 		if n := c.crashes.Load(); n != 2 {
 			t.Errorf("the keeper reported %d crashes, want 2", n)
 		}
 	})
 }
 
-// After several crashes the supervisor restarts a gate only after a pause. Requests that reach their
-// timeout during the pause are never carried out.
+// After repeated crashes, the supervisor backs off before restarting a gate. Requests that time out in the meantime
+// must not be carried out later.
 func TestTimeoutWhileSupervisorBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{}
 		k := c.keeper()
 		defer k.Close()
 		k.Start(1)
-		for range 6 { // the supervisor pauses after the sixth crash
+		for range 6 { // the sixth crash triggers the backoff
 			if err := k.Crash(t.Context(), 1); err != nil {
 				t.Fatal(err)
 			}
@@ -128,8 +128,7 @@ func TestTimeoutWhileSupervisorBacksOff(t *testing.T) {
 	})
 }
 
-// A gate stops and starts while it gets many requests. Each request either succeeds, or fails and
-// changes nothing.
+// Requests that race with Start and Stop must either succeed or fail without booking the vehicle.
 func TestStopUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{delay: time.Millisecond}

@@ -13,7 +13,7 @@ import (
 
 func host(name string) Host { return Host{Node: name, Incarnation: 1} }
 
-// drawHolders returns a random number of gates, random live hosts, and the holder of each gate. A holder may be dead.
+// drawHolders generates a gate count, a set of live hosts and the gates' owners. A gate may have a dead owner or none.
 func drawHolders(t *rapid.T) (n int, alive []Host, holders map[lot.GateID]Host) {
 	n = rapid.IntRange(1, 40).Draw(t, "gates")
 	var all []Host
@@ -30,7 +30,6 @@ func drawHolders(t *rapid.T) (n int, alive []Host, holders map[lot.GateID]Host) 
 	return n, alive, holders
 }
 
-// gatesPerHost returns the number of gates on each host.
 func gatesPerHost(placed map[lot.GateID]Host) map[Host]int {
 	load := make(map[Host]int)
 	for _, h := range placed {
@@ -39,8 +38,8 @@ func gatesPerHost(placed map[lot.GateID]Host) map[Host]int {
 	return load
 }
 
-// Place gives every gate a live host, and leaves a gate with its live holder. Orphans go to the hosts with
-// the fewest gates. The result does not depend on the order of the members.
+// Place must leave gates with their live owners and give the orphans to the least loaded live hosts, regardless of the
+// order of the members.
 func TestPlace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, alive, holders := drawHolders(t)
@@ -80,8 +79,7 @@ func TestPlaceWithoutHosts(t *testing.T) {
 	}
 }
 
-// When a host with four gates dies, each of the two other hosts gets two of these gates, whatever the names of the
-// hosts are.
+// A dead host's four gates must be split evenly between two survivors, whatever the hosts are called.
 func TestOrphansSpreadEvenly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-z0-9-]{1,32}`), 3, 3, rapid.ID[string]).Draw(t, "names")
@@ -96,7 +94,7 @@ func TestOrphansSpreadEvenly(t *testing.T) {
 	})
 }
 
-// A host that joins gets no gate from live hosts. A host that restarts no longer holds its old gates.
+// A join must not move any gates. A restarted node is a new host, so its old gates must be shared out as orphans.
 func TestPlaceAfterJoinAndRestart(t *testing.T) {
 	larry, again := Host{Node: "larry", Incarnation: 1}, Host{Node: "larry", Incarnation: 2}
 	holders := map[lot.GateID]Host{1: larry, 2: larry, 3: larry, 4: larry}
@@ -108,8 +106,7 @@ func TestPlaceAfterJoinAndRestart(t *testing.T) {
 	}
 }
 
-// Among hosts with the same number of gates, each must get an orphan about equally often. Otherwise all orphans
-// would go to one host.
+// Ties between equally loaded hosts must be broken fairly, or one host would win them all.
 func TestTiesAreFair(t *testing.T) {
 	alive := []Host{host("gary"), host("harry"), host("barry")}
 	first := make(map[Host]int)
@@ -118,7 +115,7 @@ func TestTiesAreFair(t *testing.T) {
 		for o := lot.GateID(1); o < g; o++ {
 			holders[o] = alive[int(o)%3]
 		}
-		if g%3 == 1 { // all hosts have the same number of gates
+		if g%3 == 1 { // the hosts are equally loaded
 			first[Place(int(g), alive, holders)[g]]++
 		}
 	}
@@ -129,8 +126,7 @@ func TestTiesAreFair(t *testing.T) {
 	}
 }
 
-// After the moves that Spread returns, the numbers of gates on any two hosts differ by one at most. Fewer moves
-// would not be enough, and a second call of Spread returns no moves.
+// Spread must balance the hosts to within one gate using the fewest possible moves, and leave a balanced placement alone.
 func TestSpread(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, alive, holders := drawHolders(t)
@@ -143,7 +139,7 @@ func TestSpread(t *testing.T) {
 		}
 		slices.Sort(sizes)
 		slices.Reverse(sizes)
-		for i, size := range sizes { // if the gates do not divide evenly, the hosts with the most gates keep one more
+		for i, size := range sizes { // the most loaded hosts keep the remainder, one gate each
 			keep := n / len(alive)
 			if i < over {
 				keep++
@@ -174,8 +170,8 @@ func TestSpread(t *testing.T) {
 	})
 }
 
-// Among the claims of live hosts the highest epoch wins. If epochs are equal, the host that sorts last wins. The
-// order of the claims does not matter.
+// The winner must be the live claim with the highest epoch, with ties going to the host that sorts last, regardless of
+// the order of the claims.
 func TestWinner(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		_, alive, _ := drawHolders(t)

@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 )
 
-// Each case is the situation of gate 1 as larry sees it, and the plan that larry makes for the gate.
+// Each case gives larry's view of gate 1 and the plan that larry must make for it.
 func TestDecide(t *testing.T) {
 	larry, gary := host("larry"), host("gary")
 	formerLarry := Host{Node: "larry", Incarnation: larry.Incarnation + 1}
@@ -22,11 +22,11 @@ func TestDecide(t *testing.T) {
 	for name, c := range map[string]struct {
 		members []Member
 		claims  []Claim
-		running bool // larry runs the gate now
+		running bool // whether larry is already running the gate
 		moving  bool
 		waiting bool
-		runs    bool   // larry should run the gate
-		epoch   uint64 // the epoch that larry should claim; 0 if it should not claim the gate
+		runs    bool   // whether larry should run it
+		epoch   uint64 // the epoch that larry should claim, or 0 for no claim
 		reason  string
 		split   bool
 	}{
@@ -70,8 +70,8 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// If all nodes know the same members and claims, their plans together run each gate exactly once. When they have
-// recorded the planned claims, no node plans another claim.
+// Nodes that agree on members and claims must independently arrive at plans that run each gate exactly once. Once their
+// claims are recorded, nobody may plan another.
 func TestPlansRunEachGateOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, alive, _ := drawHolders(t)
