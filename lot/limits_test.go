@@ -9,7 +9,7 @@ func TestNumbersOutOfRangeAreRefused(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		err  error
-		want string // the text of the refusal; "" if the number is allowed
+		want string // the error message, or "" if the number is valid
 	}{
 		{"gate 1 of 4", CheckGate(1, 4), ""},
 		{"gate 4 of 4", CheckGate(4, 4), ""},

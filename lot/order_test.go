@@ -6,14 +6,13 @@ import (
 	"testing"
 )
 
-// All nodes must choose the same winner among several claims. So the order of hosts and claims must be the same for
-// all, whatever the order in which they arrive.
+// Every node must pick the same winner among competing claims, so hosts and claims need a total order.
 func TestOrderOfHostsAndClaims(t *testing.T) {
 	hosts := []Host{{"a", 1}, {"a", 2}, {"a", 10}, {"a-", 1}, {"b", 0}, {"b", 1 << 63}, {"b1", 0}}
 	var claims []Claim // in ascending order
 	for _, epoch := range []uint64{0, 2, 10, 1 << 63} {
 		for i, h := range hosts {
-			claims = append(claims, Claim{Host: h, Epoch: epoch, Reason: string(rune('z' - i))}) // the reason does not count
+			claims = append(claims, Claim{Host: h, Epoch: epoch, Reason: string(rune('z' - i))}) // Compare must ignore Reason
 		}
 	}
 	for i, a := range hosts {
@@ -35,8 +34,8 @@ func TestOrderOfHostsAndClaims(t *testing.T) {
 	}
 }
 
-// Each printable ASCII character may stand in a plate, and blanks only between others. Other characters of ASCII are
-// refused, wherever they stand.
+// A plate may contain any printable ASCII character, though it can't begin or end with a space. Control characters are
+// invalid in any position.
 func TestEachASCIICharacterInPlates(t *testing.T) {
 	for c := range byte(128) {
 		for text, isInside := range map[string]bool{

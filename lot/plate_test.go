@@ -12,7 +12,7 @@ func TestParsePlateAcceptsValidPlates(t *testing.T) {
 		"ABC 123":                         "ABC 123",
 		"  ABC-123\t":                     "ABC-123",
 		"\u00a0ABC\u2003":                 "ABC", // a no-break space, an em space
-		"abc":                             "abc", // ParsePlate keeps the case
+		"abc":                             "abc", // case is preserved
 		"7":                               "7",
 		"ABCDEFGHIJKLMNOP":                "ABCDEFGHIJKLMNOP",
 		"   ABCDEFGHIJKLMNOP   ":          "ABCDEFGHIJKLMNOP",

@@ -40,7 +40,7 @@ func TestTextsAndCodesOfRefusals(t *testing.T) {
 	}
 }
 
-// Programs read the codes in the JSON output, so the texts of the codes must never change.
+// Programs read these codes from the JSON output, so their spelling must never change.
 func TestCodesKeepTheirTexts(t *testing.T) {
 	for code, want := range map[Code]string{
 		Full: "full", Present: "present", Absent: "absent", Range: "range", Unreachable: "unreachable",

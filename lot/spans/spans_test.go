@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A mapSet is a simple but slow set. The tests compare each Set with a mapSet that has the same numbers.
+// A mapSet is a naive reference implementation of Set.
 type mapSet map[uint64]bool
 
 func (p mapSet) has(x Span) bool {
@@ -21,7 +21,7 @@ func (p mapSet) has(x Span) bool {
 	return true
 }
 
-// difference describes a difference between the sets. It returns "" if there is none.
+// difference describes how s differs from want, or returns "" if they match.
 func difference(s Set, want mapSet) string {
 	numbers := slices.Sorted(maps.Keys(want))
 	if got := slices.Collect(s.Each); !slices.Equal(got, numbers) {
@@ -36,7 +36,7 @@ func difference(s Set, want mapSet) string {
 	}
 	beyond := uint64(len(want)) - top
 	if want[0] && top > 0 {
-		beyond = uint64(len(want)) // a span that begins at 0 does not count for Max
+		beyond = uint64(len(want)) // Max ignores a span that starts at 0
 		top = 0
 	}
 	if s.Max() != top || s.Last() != last || s.Size() != uint64(len(want)) || s.Cloud().Size() != beyond {
