@@ -12,8 +12,7 @@ import (
 	"parking/lot/wire"
 )
 
-// benchSizes returns the numbers of vehicles for which each benchmark runs. With
-// -short, it omits the largest.
+// benchSizes returns the lot sizes to benchmark, in vehicles.
 func benchSizes() []int {
 	if testing.Short() {
 		return []int{1_000, 100_000}
@@ -48,8 +47,7 @@ func opsPerSecond(b *testing.B, ops int) {
 	b.ReportMetric(float64(ops)/b.Elapsed().Seconds(), "ops/s")
 }
 
-// BenchmarkMutate measures how long it takes to record an entry or an exit. The two alternate, so the number
-// of vehicles stays the same.
+// BenchmarkMutate alternates exits and entries, so that the size of the lot stays constant.
 func BenchmarkMutate(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -70,8 +68,7 @@ func BenchmarkMutate(b *testing.B) {
 	})
 }
 
-// BenchmarkJoin measures how long it takes to join an entry or an exit from another replica. The two
-// alternate, so the number of vehicles stays the same.
+// BenchmarkJoin is like BenchmarkMutate, but the mutations come from another replica.
 func BenchmarkJoin(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		origin, ms := filledDocument(NewReplica("curly", 1), n)
@@ -99,7 +96,7 @@ func BenchmarkJoin(b *testing.B) {
 	})
 }
 
-// BenchmarkJoinKnown measures how long it takes to join a mutation that the document has already.
+// BenchmarkJoinKnown measures the cost of a duplicate delivery.
 func BenchmarkJoinKnown(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, ms := filledDocument(NewReplica("curly", 1), n)
@@ -112,8 +109,7 @@ func BenchmarkJoinKnown(b *testing.B) {
 	})
 }
 
-// BenchmarkJoinState measures how long it takes to merge two documents that have half of
-// their vehicles in common.
+// BenchmarkJoinState merges two documents that have half their vehicles in common.
 func BenchmarkJoinState(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		common, _ := filledDocument(NewReplica("moe", 3), n/2)
@@ -136,7 +132,7 @@ func BenchmarkJoinState(b *testing.B) {
 	})
 }
 
-// BenchmarkSince measures how long it takes to find the 100 mutations that a peer lacks.
+// BenchmarkSince computes the delta for a peer that is 100 mutations behind.
 func BenchmarkSince(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -152,7 +148,7 @@ func BenchmarkSince(b *testing.B) {
 	})
 }
 
-// BenchmarkState measures how long State takes. Writers must wait that long.
+// BenchmarkState measures how long taking a full state holds up writers.
 func BenchmarkState(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -162,7 +158,7 @@ func BenchmarkState(b *testing.B) {
 	})
 }
 
-// BenchmarkEncode measures how long it takes to encode a whole state, and how many bytes each vehicle needs.
+// BenchmarkEncode encodes a full state and reports its size per vehicle.
 func BenchmarkEncode(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -181,7 +177,7 @@ func BenchmarkEncode(b *testing.B) {
 	})
 }
 
-// BenchmarkDecode measures how long it takes to decode a whole state and to join it to an empty document.
+// BenchmarkDecode decodes a full state and joins it into an empty document.
 func BenchmarkDecode(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		from, _ := filledDocument(NewReplica("curly", 1), n)
@@ -210,7 +206,6 @@ func BenchmarkDecode(b *testing.B) {
 	})
 }
 
-// BenchmarkPack measures how long it takes to encode 1000 mutations in messages of at most 1300 bytes.
 func BenchmarkPack(b *testing.B) {
 	_, ms := filledDocument(NewReplica("curly", 1), 1_000)
 	b.ReportAllocs()
@@ -225,7 +220,6 @@ func BenchmarkPack(b *testing.B) {
 	b.ReportMetric(float64(size)/float64(len(ms)), "B/change")
 }
 
-// BenchmarkUnpack measures how long it takes to decode 1000 mutations.
 func BenchmarkUnpack(b *testing.B) {
 	_, ms := filledDocument(NewReplica("curly", 1), 1_000)
 	delta := Encode(ms)
@@ -238,8 +232,8 @@ func BenchmarkUnpack(b *testing.B) {
 	opsPerSecond(b, b.N*len(ms))
 }
 
-// BenchmarkFill measures how long it takes to fill an empty lot, and how much memory each vehicle needs. The
-// log is too small to matter.
+// BenchmarkFill fills an empty lot and reports the heap used per vehicle. The log is limited to one mutation so that it
+// doesn't affect the result.
 func BenchmarkFill(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		plates := make([]lot.Plate, n)
@@ -271,7 +265,7 @@ func BenchmarkFill(b *testing.B) {
 	})
 }
 
-// BenchmarkRead measures how long it takes to read all vehicles in the order of their plates.
+// BenchmarkRead lists every vehicle, sorted by plate.
 func BenchmarkRead(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)

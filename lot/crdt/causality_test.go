@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Each test in this file finds one typical bug of a CRDT.
+// Each test in this file targets a common bug in CRDT implementations.
 
 func TestChainDeliveredBackwardsKeepsItsLastValue(t *testing.T) {
 	a := doc(curly)
@@ -25,7 +25,8 @@ func TestChainDeliveredBackwardsKeepsItsLastValue(t *testing.T) {
 	})
 }
 
-// Each mutation comes from a different replica, and supersedes the previous one.
+// Each mutation comes from a different replica and supersedes only the previous one. The first entry must be removed in
+// any delivery order, even though the exit doesn't list it.
 func TestChainOverReplicasDeliveredBackwardsLeavesNothing(t *testing.T) {
 	a, b, c := doc(curly), doc(larry), doc(moe)
 	s1 := a.Enter(t0, "ABC", 1)
@@ -141,7 +142,7 @@ func TestDigestsOfDifferentDocumentsDiffer(t *testing.T) {
 	}
 }
 
-// firstEntry returns the first mutation of the new replica r: an entry of plate A.
+// firstEntry returns replica r's first mutation, an entry for plate A.
 func firstEntry(r Replica) Mutation { return doc(r).Enter(t0, "A", 1) }
 
 func TestEntriesSurviveARestartOfTheirNode(t *testing.T) {

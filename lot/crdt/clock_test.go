@@ -34,8 +34,8 @@ func TestClocksNeverOverrideCausality(t *testing.T) {
 	}
 }
 
-// The document removes superseded values and keeps concurrent ones, whatever their stamps are. This
-// holds even for forged stamps.
+// Causality alone must decide which values survive. Even forged stamps must not revive a superseded value or remove a
+// concurrent one.
 func TestStampsOnlyRankConcurrentValues(t *testing.T) {
 	a := doc(curly)
 	enter, set := a.Enter(t0, "ABC", 1), a.Set(t0, "spaces", []byte("1"))
@@ -59,7 +59,7 @@ func TestStampsOnlyRankConcurrentValues(t *testing.T) {
 	}
 }
 
-// A new stamp is higher than all stamps that the replica has made or received, even if its clock is wrong.
+// A new stamp must exceed every stamp the replica has issued or received, even if its clock is behind or runs backwards.
 func TestNewStampIsHigherThanThoseSeen(t *testing.T) {
 	ahead := doc(larry)
 	seen := ahead.Enter(t0.AddDate(5, 0, 0), "ABC", 1)
@@ -84,7 +84,8 @@ func TestNewStampIsHigherThanThoseSeen(t *testing.T) {
 	}
 }
 
-// If the clock of a node is years behind, other nodes still show the times of its entries by that clock.
+// Every replica must show an entry's time as the origin's clock gave it, however wrong that clock is. Times outside the
+// encodable range are clamped.
 func TestSinceIsTheWallTimeOfTheOrigin(t *testing.T) {
 	for _, tc := range []struct{ clock, shown time.Time }{
 		{t0.AddDate(-30, 0, 0), t0.AddDate(-30, 0, 0)},
@@ -111,7 +112,7 @@ func TestSinceIsTheWallTimeOfTheOrigin(t *testing.T) {
 	}
 }
 
-// If a replica has received the highest valid stamp, other replicas still accept its new mutations.
+// Receiving maxStamp must not push a replica's own stamps out of range, or its peers would reject its writes.
 func TestReplicasCanWriteAfterTheHighestStamp(t *testing.T) {
 	a := doc(curly)
 	m := doc(larry).Set(t0, "spaces", []byte("1"))
@@ -125,7 +126,8 @@ func TestReplicasCanWriteAfterTheHighestStamp(t *testing.T) {
 	})
 }
 
-// If one replica has made two concurrent entries with equal stamps, the later entry wins on all replicas.
+// If two siblings come from the same replica and have equal stamps, the higher sequence number must win in either
+// delivery order.
 func TestSequenceNumberDecidesBetweenEqualStampsOfAReplica(t *testing.T) {
 	a := doc(curly)
 	e1 := a.Enter(t0.AddDate(9000, 0, 0), "ABC", 1)

@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 )
 
-// sampleMutations returns mutations of all kinds. Some of them supersede others.
+// sampleMutations returns mutations of every kind, some of which supersede others.
 func sampleMutations() []Mutation {
 	a, b := doc(curly), doc(larry)
 	ms := []Mutation{a.Enter(t0, "Straße 1 Ω", 1), a.Set(t0, "gates", []byte{0, 255}), a.Exit(t0, "GONE", 0)}
@@ -44,7 +44,7 @@ func TestDecodeReturnsEncodedMutations(t *testing.T) {
 	}
 }
 
-// A mutation takes few bytes on the wire, alone or together with many others.
+// Encoded mutations must stay within a size budget, both alone and in batches.
 func TestSizeOfDeltas(t *testing.T) {
 	now := time.Date(2026, 11, 20, 12, 0, 0, 0, time.UTC)
 	d := New(NewReplica("larry", math.MaxUint64), DefaultLog)
@@ -97,8 +97,8 @@ func TestPackFillsDeltasUpToItsLimit(t *testing.T) {
 	}
 }
 
-// The number of replicas takes one byte more from 32 replicas on, and another one from 4096 on. No delta may exceed the
-// limit then, and none may leave out a mutation that would fit.
+// A delta's replica count takes an extra byte at 32 replicas and another at 4096. Around those boundaries, Pack must
+// stay within its limit and still include any mutation that fits with two bytes to spare.
 func TestPackWithManyReplicas(t *testing.T) {
 	var ms []Mutation
 	for i := range 4200 {
@@ -143,7 +143,7 @@ func TestMalformedDeltasAreRefused(t *testing.T) {
 	}
 }
 
-// The function Encode cannot produce these malformed deltas, so the test builds them byte by byte.
+// Encode can't produce these deltas, so they are written out byte by byte.
 func TestHandMadeMalformedDeltasAreRefused(t *testing.T) {
 	larry := "\x05larry12345678"
 	good := "\x05" + larry + "\x01\x01\x01A"
@@ -191,7 +191,7 @@ func TestTruncatedDeltasAreRefused(t *testing.T) {
 	}
 	whole := Encode(sampleMutations())
 	for n := range whole {
-		// If the delta ends between two mutations, it is still valid.
+		// A delta truncated at a mutation boundary is still valid.
 		ms, err := Decode(whole[:n])
 		if err != nil && (!isMalformed(err) || ms != nil) {
 			t.Errorf("cut at %d: %d mutations, %v", n, len(ms), err)
@@ -202,7 +202,7 @@ func TestTruncatedDeltasAreRefused(t *testing.T) {
 	}
 }
 
-// If the version contained a mutation of an unknown kind, peers would not send it again after an upgrade.
+// If a mutation of an unknown kind counted as seen, peers wouldn't resend it once this node had been upgraded.
 func TestMutationOfAnUnknownKindStaysUnseen(t *testing.T) {
 	ms := sampleMutations()
 	var p packer
@@ -227,7 +227,7 @@ func TestMutationOfAnUnknownKindStaysUnseen(t *testing.T) {
 	verify(t, b, modelOf(ms...))
 }
 
-// The plate of an exit is not on the wire. Check takes it from the superseded entry.
+// An exit is sent without its plate, so Check must recover it from the superseded entry.
 func TestCheckAddsThePlateToAnExit(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)

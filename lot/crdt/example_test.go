@@ -7,7 +7,7 @@ import (
 	"parking/lot/crdt"
 )
 
-// Two replicas change the lot independently, exchange the missing mutations, and converge.
+// Two replicas change the lot independently, then converge by exchanging the mutations that each is missing.
 func Example() {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	gary := crdt.New(crdt.NewReplica("gary", 2), crdt.DefaultLog)
@@ -51,7 +51,7 @@ func ExampleDocument_Exit() {
 	// true
 }
 
-// A replica decodes a delta from the network, and checks each mutation before joining it.
+// A replica decodes a delta from the network and checks each mutation before joining it.
 func ExampleDecode() {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	gary := crdt.New(crdt.NewReplica("gary", 2), crdt.DefaultLog)

@@ -8,8 +8,6 @@ import (
 	"parking/lot"
 )
 
-// These helpers make documents from a few mutations.
-
 var (
 	t0    = time.Date(2026, 3, 1, 8, 0, 0, 0, time.UTC)
 	curly = NewReplica("curly", 1)
@@ -19,7 +17,7 @@ var (
 
 func doc(r Replica) *Document { return New(r, DefaultLog) }
 
-// docWith returns a document of replica r that has joined the mutations ms in this order.
+// docWith returns a document for replica r that has joined ms in order.
 func docWith(r Replica, ms ...Mutation) *Document {
 	d := doc(r)
 	for _, m := range ms {
@@ -28,7 +26,6 @@ func docWith(r Replica, ms ...Mutation) *Document {
 	return d
 }
 
-// modelOf returns a model with the mutations ms.
 func modelOf(ms ...Mutation) model {
 	m := make(model)
 	for _, mu := range ms {

@@ -12,8 +12,8 @@ import (
 	"parking/lot/wire"
 )
 
-// The fuzz targets decode arbitrary bytes. The result must not be much larger than the input, must
-// stay the same if it is encoded and decoded again, and must not break a document that joins it.
+// The fuzz targets decode arbitrary bytes. Whatever they accept must not be much larger than the input, must survive a
+// round trip, and must preserve the invariants of a document that joins it.
 
 // variedDocument returns a document with vehicles, conflicts, registers, gaps and early removals.
 func variedDocument() *Document {
@@ -34,7 +34,7 @@ func FuzzDelta(f *testing.F) {
 		f.Add(d)
 	}
 	forged := doc(NewReplica("joe", 5)).Exit(t0, "A", 1)
-	forged.Supersedes = []Dot{{curly, 99}} // a forged dot: the receiver, curly, never made this mutation
+	forged.Supersedes = []Dot{{curly, 99}} // a dot that the receiver, curly, never issued
 	f.Add(Encode([]Mutation{forged}))
 	invalid := sampleMutations()
 	invalid[0].Plate, invalid[1].Key, invalid[4].Value = "x\ny", "", make([]byte, MaxValue+1)
@@ -130,7 +130,7 @@ func FuzzVersion(f *testing.F) {
 	})
 }
 
-// FuzzState decodes states. The input consists of chunks, each with its length in front.
+// FuzzState treats its input as a sequence of length-prefixed state chunks.
 func FuzzState(f *testing.F) {
 	seed := func(s *State) {
 		var b bytes.Buffer
@@ -155,7 +155,7 @@ func FuzzState(f *testing.F) {
 		}
 		for _, d := range []*Document{variedDocument(), New(moe, 2)} {
 			s := decodeState(t, data)
-			_ = d.CheckState(s) // removes forged dots, so that d can join the rest
+			_ = d.CheckState(s) // strips forged dots, so that d can join the rest
 			want := s.Version
 			d.JoinState(s)
 			checkInvariants(t, d)
@@ -189,7 +189,7 @@ func FuzzState(f *testing.F) {
 	})
 }
 
-// countHeld returns the number of dots that the state has without their values.
+// countHeld returns the number of live dots that s lists without their values.
 func countHeld(s *State) (n int) {
 	for range s.held.all {
 		n++
@@ -197,7 +197,7 @@ func countHeld(s *State) (n int) {
 	return n
 }
 
-// decodeState decodes a state from a sequence of chunks. It returns nil if the sequence is malformed.
+// decodeState decodes a sequence of length-prefixed chunks. It returns nil if they are malformed.
 func decodeState(t *testing.T, data []byte) *State {
 	var st Stager
 	for r := bytes.NewReader(data); r.Len() > 0; {

@@ -10,9 +10,9 @@ import (
 	"parking/lot"
 )
 
-// invalid lists the invalid values for the tests. Each replaces a value in a valid delta.
+// invalid lists ways to give one mutation of a well-formed delta an invalid value.
 var invalid = map[string]struct {
-	at     int // the index of the changed mutation in sampleMutations()
+	at     int // index into sampleMutations()
 	change func(m *Mutation)
 }{
 	"empty plate":              {0, func(m *Mutation) { m.Plate = "" }},
@@ -31,7 +31,7 @@ var invalid = map[string]struct {
 	"register's value too big": {4, func(m *Mutation) { m.Value = make([]byte, MaxValue+1) }},
 }
 
-// A document joins a mutation without its invalid value. The other mutations of the delta do not change.
+// Decode must strip an invalid value but keep its dot and what it supersedes, leaving the rest of the delta intact.
 func TestInvalidValueIsLeftOut(t *testing.T) {
 	for name, c := range invalid {
 		t.Run(name, func(t *testing.T) {
@@ -53,14 +53,15 @@ func TestInvalidValueIsLeftOut(t *testing.T) {
 			}
 			d := docWith(moe, got...)
 			verify(t, d, modelOf(want...))
-			// The invalid value does not spread: another replica gets valid mutations from d.
+			// The invalid value must not spread: what d relays has to decode cleanly.
 			relayed, _ := d.Since(Version{})
 			wantSameDigest(t, d, docWith(NewReplica("shemp", 4), decodeDelta(t, Encode(relayed))...))
 		})
 	}
 }
 
-// If a replica makes an invalid entry, the other replicas remove it. Then all replicas converge.
+// Replicas must converge even if one of them records an invalid entry. The receiver treats the entry as removed, and
+// that removal reaches the origin.
 func TestReplicasConvergeAfterAnInvalidEntry(t *testing.T) {
 	for _, byState := range []bool{false, true} {
 		origin, other := doc(larry), doc(curly)
@@ -93,7 +94,7 @@ func TestReplicasConvergeAfterAnInvalidEntry(t *testing.T) {
 	}
 }
 
-// recodeInvalidState encodes and decodes a state that has an invalid value.
+// recodeInvalidState is like recodeState, but expects s to contain an invalid value.
 func recodeInvalidState(t *testing.T, s *State) *State {
 	t.Helper()
 	var st Stager
@@ -108,8 +109,8 @@ func recodeInvalidState(t *testing.T, s *State) *State {
 	return st.State()
 }
 
-// If a state has a value of an unknown kind, a document joins only the rest. It does not count the
-// dot of the value as seen.
+// A value of an unknown kind in a state must be skipped without marking its dot as seen. The other values must still be
+// joined.
 func TestNewerValueInAState(t *testing.T) {
 	p := validState()
 	newer := p.live[0]

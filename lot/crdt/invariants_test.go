@@ -6,7 +6,7 @@ import (
 	"parking/lot"
 )
 
-// violation describes an invariant of the document that does not hold. It returns "" if there is no violation.
+// violation describes the first broken invariant that it finds in d, or returns "" if they all hold.
 func violation(d *Document) string {
 	var live, all hashSum
 	dots := make(map[Dot]struct{})
@@ -85,8 +85,7 @@ func violation(d *Document) string {
 	return logViolation(d)
 }
 
-// entriesViolation describes an invariant of the entries and their indexes that does not hold.
-// It returns "" if there is no violation.
+// entriesViolation is like violation, for the entries and their indexes.
 func entriesViolation(e *entries) string {
 	plates := make(map[lot.Plate]bool)
 	var live hashSum
@@ -140,7 +139,7 @@ func entriesViolation(e *entries) string {
 	return ""
 }
 
-// logViolation describes an invariant of the log that does not hold. It returns "" if there is no violation.
+// logViolation is like violation, for the log.
 func logViolation(d *Document) string {
 	for place := range d.log.size {
 		if dot := d.log.at(place).Dot; int(d.log.index.find(dot)) != place+1 || !d.seen.Contains(dot) {
@@ -161,7 +160,7 @@ func logViolation(d *Document) string {
 	return ""
 }
 
-// verify fails the test unless the invariants of the document hold and the document equals the model.
+// verify fails the test unless d satisfies its invariants and matches m.
 func verify(t failer, d *Document, m model) {
 	t.Helper()
 	if why := violation(d); why != "" {
@@ -185,7 +184,6 @@ func verify(t failer, d *Document, m model) {
 	}
 }
 
-// checkInvariants fails the test unless the invariants of the document hold.
 func checkInvariants(t failer, d *Document) {
 	t.Helper()
 	if why := violation(d); why != "" {

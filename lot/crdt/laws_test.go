@@ -9,7 +9,7 @@ import (
 	"parking/lot"
 )
 
-// drawHistory returns random mutations of a few replicas. The replicas have exchanged some of them.
+// drawHistory generates mutations on three replicas, each of which sees only some of the others' mutations.
 func drawHistory(t *rapid.T) []Mutation {
 	docs := []*Document{doc(curly), doc(larry), doc(moe)}
 	var all []Mutation
@@ -35,7 +35,7 @@ func drawHistory(t *rapid.T) []Mutation {
 	return all
 }
 
-// drawSome returns some of the mutations, in random order.
+// drawSome returns a random subset of all, shuffled.
 func drawSome(t *rapid.T, label string, all []Mutation) []Mutation {
 	return rapid.Permutation(all).Draw(t, label)[:rapid.IntRange(0, len(all)).Draw(t, label)]
 }
@@ -51,7 +51,6 @@ func TestJoinIsCommutativeAndIdempotent(t *testing.T) {
 	})
 }
 
-// unionOf returns the union of two states.
 func unionOf(a, b *State) *State {
 	d := doc(NewReplica("x", 1))
 	d.JoinState(a)
@@ -59,7 +58,6 @@ func unionOf(a, b *State) *State {
 	return d.State()
 }
 
-// documentOf returns a new document that has joined the state.
 func documentOf(s *State) *Document {
 	d := doc(NewReplica("y", 1))
 	d.JoinState(s)
@@ -90,7 +88,7 @@ func TestJoinOfStatesIsASemilattice(t *testing.T) {
 	})
 }
 
-// A document is the same, no matter whether mutations arrive one by one or as part of a state.
+// Mutations must have the same effect whether they arrive individually or as part of a state.
 func TestStatesAndMutationsMix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := drawHistory(t)

@@ -31,7 +31,8 @@ func TestLogNeverExceedsItsBound(t *testing.T) {
 	}
 }
 
-// The log keeps the latest mutations of all replicas. A peer that lacks only some of them does not get a whole state.
+// The log must keep the most recent mutations, whichever replica made them. A peer must get a full state only if it is
+// further behind than the log's capacity.
 func TestLogKeepsTheLatestMutations(t *testing.T) {
 	const capacity = 64
 	d, writers := New(moe, capacity), []*Document{doc(curly), doc(larry)}
@@ -73,7 +74,7 @@ func TestLogContinuesAfterAStateClosesAGap(t *testing.T) {
 	}
 }
 
-// The log does not have mutations that came in a state.
+// Mutations that arrived in a state aren't in the log, so a peer that is missing them must be sent a state too.
 func TestLogLacksDotsFromAState(t *testing.T) {
 	a := doc(curly)
 	m1, m2, m3 := a.Enter(t0, "A", 1), a.Enter(t0, "B", 1), a.Enter(t0, "C", 1)
@@ -92,7 +93,7 @@ func TestLogLacksDotsFromAState(t *testing.T) {
 	}
 }
 
-// Since does not return mutations that the peer has beyond a gap.
+// Since must not resend mutations that the peer already has beyond a gap.
 func TestSinceLeavesOutDotsBeyondAGap(t *testing.T) {
 	a := doc(curly)
 	var ms []Mutation
@@ -104,14 +105,14 @@ func TestSinceLeavesOutDotsBeyondAGap(t *testing.T) {
 	if want := []Dot{ms[1].Dot, ms[3].Dot, ms[4].Dot, ms[6].Dot, ms[8].Dot}; state != nil || !slices.Equal(dotsOf(delta), want) {
 		t.Errorf("Since returns %v, not %v", dotsOf(delta), want)
 	}
-	// Since also returns mutations that the sender has beyond a gap.
+	// Gaps on the sender's side must not stop it from sending what it has.
 	b := docWith(moe, ms[1], ms[3], ms[5], ms[8])
 	if delta, _ := b.Since(v); !slices.Equal(dotsOf(delta), []Dot{ms[1].Dot, ms[3].Dot, ms[8].Dot}) {
 		t.Errorf("Since returns %v", dotsOf(delta))
 	}
 }
 
-// A forged version with very high numbers must not cost much time or hide mutations.
+// A forged version with huge sequence numbers must not make Since hang or omit mutations.
 func TestSinceWithAForgedVersion(t *testing.T) {
 	a := doc(curly)
 	m := a.Enter(t0, "A", 1)
@@ -126,7 +127,7 @@ func TestSinceWithAForgedVersion(t *testing.T) {
 		t.Errorf("Since(forged version) returned the mutations %v, want %v", got, want)
 	}
 
-	// A state with a forged version must not hide mutations either.
+	// The same goes for a forged version that arrives in a state.
 	b.JoinState(&State{Version: ahead, entries: newEntries()})
 	checkInvariants(t, b)
 	if delta, state := b.Since(Version{}); state == nil {

@@ -10,16 +10,14 @@ import (
 	"parking/lot"
 )
 
-// A model is a simple reference implementation of a document. It has all mutations
-// that the document has seen.
+// A model is a naive reference implementation of a Document: the set of every mutation it has seen.
 type model map[Dot]Mutation
 
 func (m model) copy() model    { return maps.Clone(m) }
 func (m model) add(o model)    { maps.Copy(m, o) }
 func (m model) has(d Dot) bool { _, ok := m[d]; return ok }
 
-// live returns the mutations whose values are live, the highest rank first. No other mutation in
-// the model supersedes them.
+// live returns the entries and register writes that nothing in m supersedes, highest rank first.
 func (m model) live() []Mutation {
 	superseded := m.superseded()
 	var live []Mutation
@@ -112,7 +110,7 @@ func (m model) without(o model) map[Dot]struct{} {
 	return lack
 }
 
-// versionDiff describes a difference between v and the dots in the model. It returns "" if there is none.
+// versionDiff describes how v differs from the dots in m, or returns "" if they match.
 func versionDiff(v Version, m model) string {
 	want := m.version()
 	if len(v.seqs) != len(want) {
@@ -130,7 +128,7 @@ func versionDiff(v Version, m model) string {
 	return ""
 }
 
-// documentDiff describes a difference between the document and the model. It returns "" if there is none.
+// documentDiff describes how d differs from m, or returns "" if they match.
 func documentDiff(d *Document, m model) string {
 	want := m.vehicles()
 	if d.Taken() != len(want) {
@@ -176,7 +174,7 @@ func sameVehicle(a, b lot.Vehicle) bool {
 	return a.Plate == b.Plate && same(a.Entry, b.Entry) && slices.EqualFunc(a.Conflicts, b.Conflicts, same)
 }
 
-// asReceived returns m as Decode returns it: an exit that supersedes an entry has no plate.
+// asReceived returns m as Decode would return it. An exit that supersedes an entry loses its plate on the wire.
 func asReceived(m Mutation) Mutation {
 	if m.Kind == Exit && len(m.Supersedes) > 0 {
 		m.Plate = ""

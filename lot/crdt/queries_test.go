@@ -12,8 +12,8 @@ import (
 	"parking/lot"
 )
 
-// Several replicas make random mutations, and exchange some of them. Each query of a document must find the same as a
-// plain search in the list of all mutations.
+// After random mutations and partial replication, every query must agree with a linear scan of the mutations that its
+// document has seen.
 func TestQueriesMatchPlainSearch(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -21,7 +21,7 @@ func TestQueriesMatchPlainSearch(t *testing.T) {
 		for i := range uint64(3) {
 			docs = append(docs, New(NewReplica([]string{"curly", "larry", "larry"}[i], i+1), DefaultLog))
 		}
-		has := make([]map[Dot]Mutation, len(docs)) // what each document has
+		has := make([]map[Dot]Mutation, len(docs)) // the mutations each document has seen
 		for i := range has {
 			has[i] = make(map[Dot]Mutation)
 		}

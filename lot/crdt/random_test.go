@@ -11,8 +11,7 @@ import (
 	"parking/lot"
 )
 
-// A world simulates a few replicas, each with a model, and a network that loses,
-// duplicates and reorders messages.
+// A world simulates a few replicas, each paired with a model, on a network that loses, duplicates and reorders messages.
 type world struct {
 	t        *rapid.T
 	nodes    []*node
@@ -24,18 +23,17 @@ type world struct {
 type node struct {
 	*Document
 	model model
-	skew  time.Duration // how far the node's wall clock is ahead
+	skew  time.Duration // clock offset; positive means ahead
 }
 
-// A parcel is a message on the network. It has either mutations or a state.
+// A parcel is a message in flight, carrying either a delta or a state.
 type parcel struct {
 	delta []Mutation
 	state *State
-	model model // the mutations that the receiver must have afterwards
+	model model // the mutations that the parcel conveys
 }
 
-// A snapshot is a version that a document has returned, with the model from the same
-// moment. They must stay equal.
+// A snapshot pairs a Version with a copy of the model taken at the same moment, to detect later writes to the Version.
 type snapshot struct {
 	version Version
 	model   model
@@ -46,7 +44,7 @@ func newWorld(t *rapid.T) *world {
 	n := rapid.IntRange(2, 5).Draw(t, "nodes")
 	for i := range n {
 		capacity := rapid.SampledFrom([]int{1, 3, 16, DefaultLog}).Draw(t, "log")
-		// Some nodes have restarted: their replicas have the same name and different incarnations.
+		// Repeated names stand for restarted nodes, whose replicas differ only in incarnation.
 		self := NewReplica([]string{"curly", "larry", "larry", "moe", "moe"}[i], uint64(i))
 		years := time.Duration(rapid.SampledFrom([]int{0, 0, 0, -50, -2, 3}).Draw(t, "clock"))
 		w.nodes = append(w.nodes, &node{Document: New(self, capacity), model: make(model), skew: years * 365 * 24 * time.Hour})
@@ -58,7 +56,7 @@ func (w *world) node(name string) *node {
 	return w.nodes[rapid.IntRange(0, len(w.nodes)-1).Draw(w.t, name)]
 }
 
-// mutate makes a random mutation at a random replica, and compares it with the model.
+// mutate makes a random mutation on a random replica, checks it against the model and sends it.
 func (w *world) mutate() {
 	n := w.node("at")
 	now := t0.Add(n.skew + time.Duration(len(w.all))*time.Millisecond)
@@ -111,7 +109,7 @@ func sortDots(dots []Dot) {
 	})
 }
 
-// relay sends random mutations that a node has seen, in random order.
+// relay sends a shuffled subset of the mutations that a node has seen.
 func (w *world) relay() {
 	n := w.node("from")
 	var ms []Mutation
@@ -128,14 +126,12 @@ func (w *world) relay() {
 	w.parcels = append(w.parcels, parcel{delta: ms, model: modelOf(ms...)})
 }
 
-// sendState sends a whole state.
 func (w *world) sendState() {
 	n := w.node("from")
 	w.parcels = append(w.parcels, parcel{state: n.State(), model: n.model.copy()})
 }
 
-// deliver delivers a random parcel to a random replica. Some parcels stay on the
-// network, and can arrive again.
+// deliver hands a random parcel to a random replica, sometimes leaving a copy in flight.
 func (w *world) deliver() {
 	if len(w.parcels) == 0 {
 		return
@@ -154,7 +150,7 @@ func (w *world) loseParcel() {
 	}
 }
 
-// checkNode compares a replica with its model after a change.
+// checkNode verifies n against its model, and occasionally saves a snapshot for checkPairs.
 func (w *world) checkNode(n *node) {
 	verify(w.t, n.Document, n.model)
 	if rapid.IntRange(0, 9).Draw(w.t, "keep") == 0 {
@@ -162,7 +158,7 @@ func (w *world) checkNode(n *node) {
 	}
 }
 
-// checkPairs compares the digests and the versions of all pairs of replicas.
+// checkPairs checks that Digest and Covers agree with the models for each pair of replicas, and that no snapshot has changed.
 func (w *world) checkPairs() {
 	for i, a := range w.nodes {
 		for _, b := range w.nodes[:i] {
@@ -183,8 +179,8 @@ func (w *world) checkPairs() {
 	}
 }
 
-// Replicas make mutations and exchange them over a bad network. Each replica always equals its model. In the
-// end, all replicas are equal.
+// On an unreliable network, each replica must match its model after every step, and all must converge once they have
+// pulled from each other.
 func TestReplicasEqualTheModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t)

@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// receive joins a parcel to the document of a node. In some cases it encodes and decodes the parcel first.
+// receive joins p into n's document, sometimes passing it through the codec first.
 func (w *world) receive(n *node, p parcel) {
 	if p.state != nil {
 		s := p.state
@@ -82,7 +82,7 @@ func (w *world) joinState(n *node, s *State, seen model) {
 	w.checkNode(n)
 }
 
-// pull fetches the missing mutations from another replica, and checks that no others arrive.
+// pull runs one round of anti-entropy, checking that a delta contains exactly the missing mutations.
 func (w *world) pull(to, from *node) {
 	if to == from {
 		return

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSinceReturnsNothingIfThePeerLacksNothing(t *testing.T) {
-	a := New(curly, 1) // with a log of one mutation
+	a := New(curly, 1) // the log holds only one mutation
 	for i := range 10 {
 		a.Enter(t0, lot.Plate(fmt.Sprint(i)), 1)
 	}
@@ -40,7 +40,7 @@ func TestSinceReturnsMutationsMadeAfterAState(t *testing.T) {
 	}
 }
 
-// The log lacks mutations that came in a state.
+// Mutations that arrive in a state never enter the log, so Since can't return them as a delta.
 func TestSinceReturnsAStateIfMutationsCameInAState(t *testing.T) {
 	a := doc(curly)
 	m1 := a.Enter(t0, "A", 1)
@@ -78,7 +78,7 @@ func TestSinceReturnsAStateIfTheLogLacksOneReplica(t *testing.T) {
 	}
 }
 
-// Two replicas make 600 mutations each. Since must add them up to find that a state is smaller.
+// Neither replica's 600 mutations justify a state on their own, but together they do.
 func TestSinceCountsTheMutationsOfAllReplicas(t *testing.T) {
 	a, b := doc(curly), doc(larry)
 	for range 300 {

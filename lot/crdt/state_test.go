@@ -79,7 +79,7 @@ func TestEarlyRemovalPreventsAValueFromAState(t *testing.T) {
 	verify(t, b, modelOf(enter, exit))
 }
 
-// An early removal ends when the document joins a state that has seen the removed entry.
+// An early removal must be forgotten once its dot has been seen, even if the dot arrives in a state's version.
 func TestEarlyRemovalEndsWhenAStateHasItsDot(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)
@@ -89,8 +89,8 @@ func TestEarlyRemovalEndsWhenAStateHasItsDot(t *testing.T) {
 	verify(t, b, modelOf(enter, exit))
 }
 
-// A state does not list the dots that its values supersede. The document finds them, because the version of
-// the state contains them but the state has no values for them.
+// A state doesn't list what its values supersede. The receiver must infer that from dots that are in the state's
+// version but have no value.
 func TestValuesInAStateStillSupersedeOthers(t *testing.T) {
 	a := doc(curly)
 	s1, s2 := a.Set(t0, "gates", []byte("1")), a.Set(t0, "gates", []byte("2"))
@@ -171,7 +171,7 @@ func TestReturnedConflictsDoNotChange(t *testing.T) {
 func TestCheckRefusesDotsThatTheReplicaNeverIssued(t *testing.T) {
 	a := doc(curly)
 	issued := a.Enter(t0, "A", 1)
-	twin := docWith(curly, issued) // twin uses the name and incarnation of another replica
+	twin := docWith(curly, issued) // impersonates a, with the same name and incarnation
 	forged, beyond := twin.Enter(t0, "B", 1), twin.Enter(t0, "C", 1)
 	exit := docWith(larry, issued, forged).Exit(t0, "B", 1)
 	honest := doc(moe).Enter(t0, "HONEST", 1)
@@ -234,7 +234,7 @@ func TestCheckAcceptsIssuedDotsInAnyOrder(t *testing.T) {
 	}
 }
 
-// With the race detector, this test shows that read-only methods never write.
+// Read-only methods must never write. This test relies on the race detector.
 func TestConcurrentReaders(t *testing.T) {
 	d := variedDocument()
 	want := d.Digest()

@@ -45,7 +45,7 @@ func TestLargeStatesArriveInChunks(t *testing.T) {
 	}
 }
 
-// A state for a peer leaves out the values that the peer has seen, and has only their dots.
+// To save bandwidth, a state tailored to a peer must list only the dots of values that the peer has already seen.
 func TestStateForAPeerHasOnlyNewValues(t *testing.T) {
 	for _, seen := range []int{0, 1, 5000, 9999, 10000} {
 		a := New(curly, 16)
@@ -80,7 +80,7 @@ func TestStateForAPeerHasOnlyNewValues(t *testing.T) {
 		if b.Taken() != a.Taken()+1 || !b.Covers(a.Version()) {
 			t.Errorf("a peer that has seen %d has %d vehicles, not %d", seen, b.Taken(), a.Taken()+1)
 		}
-		// A peer with another version cannot use the state.
+		// A tailored state is unusable by a peer that hasn't seen the omitted values.
 		state = recodeState(t, a.State().For(a.Version()))
 		c := doc(moe)
 		if err := c.CheckState(state); !isMalformed(err) {
@@ -124,13 +124,13 @@ func TestJoinedStatesOfAllSizes(t *testing.T) {
 	}
 }
 
-// A sender stops when the connection breaks. If Chunks continued after that, the range loop would panic.
+// A sender stops iterating when its connection breaks. If Chunks kept yielding after that, the range loop would panic.
 func TestChunksStopWithTheLoop(t *testing.T) {
 	a := doc(curly)
 	for i := range 2 * chunkItems {
 		a.Enter(t0, lot.Plate(fmt.Sprint("P", i)), 1)
 	}
-	for last := range 3 { // the version, and two chunks of entries
+	for last := range 3 { // the version, then two chunks of entries
 		n := 0
 		for range a.State().Chunks {
 			if n == last {
@@ -144,15 +144,15 @@ func TestChunksStopWithTheLoop(t *testing.T) {
 	}
 }
 
-// A plainState has the parts of an encoded state. Tests change single parts to make the state malformed.
+// A plainState holds the parts of a state chunk before encoding, so that tests can corrupt one at a time.
 type plainState struct {
 	version           *wire.Version
 	live              []Mutation
 	held, early       []Dot
-	rawHeld, rawEarly []byte // encoded dots; if set, they replace held and early
+	rawHeld, rawEarly []byte // if set, used instead of encoding held and early
 }
 
-// validState returns a valid state with all kinds of values.
+// validState returns a state with entries, registers, held dots and early removals.
 func validState() plainState {
 	a := docWith(moe, sampleMutations()...)
 	m := doc(NewReplica("shemp", 4)).Exit(t0, "X", 1)

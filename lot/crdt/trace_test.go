@@ -11,7 +11,8 @@ import (
 	"parking/lot"
 )
 
-// describeTraces describes each trace in a short line, for example "c1 1 live" for a live entry.
+// describeTraces summarizes each trace as its dot, its kind (1 for an entry, 2 for an exit) and flags. For example, "c1
+// 1 <l1" is curly's first mutation, an entry that larry's first one superseded.
 func describeTraces(all []Trace) (lines []string) {
 	for _, t := range all {
 		line := fmt.Sprintf("%s%d %d", t.Dot.Replica.Node()[:1], t.Dot.Seq, t.Kind)
@@ -38,7 +39,7 @@ func TestTraces(t *testing.T) {
 	other := a.Enter(t0, "OTHER", 1)
 	b.Join(c1)
 	l1 := b.Exit(t0, "ABC", 1)
-	m1 := c.Enter(t0, "ABC", 3) // concurrent to both
+	m1 := c.Enter(t0, "ABC", 3) // concurrent with c1 and l1
 	for name, tc := range map[string]struct {
 		ms    []Mutation
 		whole bool
@@ -75,7 +76,7 @@ func TestTraces(t *testing.T) {
 	}
 }
 
-// Traces returns whole = false after the log has dropped mutations.
+// Once the log has dropped mutations, Traces must report that the history is incomplete.
 func TestTracesAfterTheLogWasTrimmed(t *testing.T) {
 	d, busy := New(moe, 64), doc(curly)
 	d.Join(busy.Enter(t0, "ABC", 1))
@@ -117,7 +118,7 @@ func TestMeetOfVersions(t *testing.T) {
 	})
 }
 
-// Compare finds additions and removals on both sides.
+// Compare must report additions and removals on both sides.
 func TestCompare(t *testing.T) {
 	a := doc(curly)
 	var first []Mutation
@@ -156,8 +157,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// Traces and Compare agree with the model, after random mutations in random order and with logs of any
-// length.
+// Traces and Compare must agree with the model, whatever the delivery order or log capacity.
 func TestTracesAndComparisonsEqualTheModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
@@ -191,8 +191,8 @@ func TestTracesAndComparisonsEqualTheModel(t *testing.T) {
 	})
 }
 
-// addDifferences adds to want what Compare must find in the live values of a: values that b has not seen,
-// and entries that b has removed.
+// addDifferences adds to want what Compare should report about a's live values: those that b hasn't seen, and entries
+// that b has removed.
 func addDifferences(want map[string]int, side Side, a, b model) {
 	gone := b.superseded()
 	for _, m := range a.live() {
@@ -234,7 +234,7 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 		return ""
 	}
 	for _, mu := range m {
-		// If an exit came before all entries that it superseded, its plate is unknown.
+		// An exit's plate is unknown until one of the entries that it supersedes has arrived.
 		known := mu.Kind == Entry || len(mu.Supersedes) == 0 || slices.ContainsFunc(mu.Supersedes, m.has)
 		if i := slices.IndexFunc(all, func(t Trace) bool { return t.Dot == mu.Dot && t.Told }); i < 0 && mu.Plate == p && known && mu.Kind != Register {
 			return fmt.Sprintf("%+v is not told of", mu)
@@ -243,7 +243,7 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 	return ""
 }
 
-// BenchmarkTraces measures how long Traces takes if the log is full. Writers must wait that long.
+// BenchmarkTraces measures how long Traces holds up writers when the log is full.
 func BenchmarkTraces(b *testing.B) {
 	d, o := New(moe, DefaultLog), doc(curly)
 	for i := range DefaultLog / 2 {

@@ -9,7 +9,7 @@ import (
 	"parking/lot/wire"
 )
 
-// These helpers encode and decode values as a network would.
+// These helpers round-trip values through their wire encoding.
 
 func marshal(t failer, m proto.Message) []byte {
 	t.Helper()
@@ -20,7 +20,7 @@ func marshal(t failer, m proto.Message) []byte {
 	return data
 }
 
-// decodeDelta decodes a delta, and fails the test if the delta is invalid.
+// decodeDelta is like Decode, but fails the test on any error.
 func decodeDelta(t failer, delta []byte) []Mutation {
 	t.Helper()
 	ms, err := Decode(slices.Clone(delta))
@@ -30,7 +30,6 @@ func decodeDelta(t failer, delta []byte) []Mutation {
 	return ms
 }
 
-// recodeVersion encodes and decodes a version.
 func recodeVersion(t failer, v Version) Version {
 	t.Helper()
 	var back wire.Version
@@ -44,7 +43,6 @@ func recodeVersion(t failer, v Version) Version {
 	return got
 }
 
-// recodeState encodes and decodes a state, chunk by chunk.
 func recodeState(t failer, s *State) *State {
 	t.Helper()
 	var st Stager
