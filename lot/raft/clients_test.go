@@ -11,12 +11,12 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// An operation is a request of a client, as porcupine checks it.
+// An operation is a client request in Porcupine's history. Its Input is a plate prefixed with + (enter), - (exit) or ?
+// (read).
 type operation = porcupine.Operation
 
-// plateModel says which answers are right for one plate if the group carries out its requests one after the other.
-// Whether the lot was full depends on the other plates, so the model accepts "full" whenever the vehicle is not in the
-// lot.
+// plateModel is the sequential specification for a single plate. Whether the lot is full depends on the other plates,
+// so the model accepts "full" whenever the vehicle is absent.
 var plateModel = porcupine.Model{
 	Partition: func(history []operation) (parts [][]operation) {
 		byPlate := make(map[string][]operation)
@@ -30,7 +30,7 @@ var plateModel = porcupine.Model{
 	Step: func(in, input, output any) (bool, any) {
 		isIn, command := in.(bool), input.(string)[0]
 		switch output {
-		case nil: // unknown: if the group never carried out the request, porcupine can put it after all others
+		case nil: // unknown outcome: if the write never took effect, Porcupine can order it last
 			return true, command == '+'
 		case "ok":
 			return isIn == (command == '-'), command == '+'
@@ -41,11 +41,11 @@ var plateModel = porcupine.Model{
 		case "out":
 			return command == '-' && !isIn, in
 		}
-		return output == in, in // the answer of a read
+		return output == in, in // a read's result
 	},
 }
 
-// client sends random requests to random processes, one after the other, until the given time.
+// client sends random requests to random processes, one at a time, until the given time.
 func (w *world) client(id int, until time.Time) {
 	all := w.living()
 	if w.now.After(until) {
@@ -76,7 +76,7 @@ func (w *world) client(id int, until time.Time) {
 		if !isDone && !p.isDead && p.pauses == 0 && p.resumed.Before(began) {
 			w.fail("%d does not answer", p.number)
 		}
-		finish(nil, ErrUnknown) // nobody knows what a dead process has done
+		finish(nil, ErrUnknown) // a dead process may or may not have carried it out
 	})
 	plate := strconv.Itoa(w.rng.IntN(8))
 	if w.rng.IntN(3) == 0 {
@@ -88,13 +88,13 @@ func (w *world) client(id int, until time.Time) {
 	}
 }
 
-// tick numbers the beginnings and ends of requests, because several can happen at the same virtual time.
+// tick returns a logical timestamp for a call or return, since several can share one instant of virtual time.
 func (w *world) tick() int64 {
 	w.count++
 	return int64(w.count)
 }
 
-// checkHistory checks that enough requests were answered, and that one order fits all answers.
+// checkHistory fails the test unless the history is linearizable and at least wanted requests were answered.
 func (w *world) checkHistory(wanted int) {
 	w.t.Helper()
 	answered := 0

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// playWithDisks does the same as play, but each process has a disk.
+// playWithDisks is like play, but gives each process a disk.
 func playWithDisks(t *testing.T, rounds int, f func(*world)) {
 	play(t, rounds, func(w *world) {
 		w.hasDisks, w.syncTime = true, time.Duration(w.rng.Int64N(int64(10*time.Millisecond)))
@@ -17,14 +17,14 @@ func playWithDisks(t *testing.T, rounds int, f func(*world)) {
 	})
 }
 
-// follower returns a living voter that does not lead the group.
+// follower returns a live voter that isn't the leader.
 func (w *world) follower() *proc {
 	all := w.living()
 	return all[slices.IndexFunc(all, func(p *proc) bool { return p.isVoter && p.leader != p.id })]
 }
 
-// Any number of processes loses power at the same time, also in the middle of a sync, while links fail and clients send
-// requests. All answers fit one order, and the group goes on when the processes are back.
+// The history must stay linearizable through power cuts on any number of processes, even mid-fsync, combined with link
+// and disk failures. The group must recover once the processes are back.
 func TestPowerCuts(t *testing.T) {
 	playWithDisks(t, 8, func(w *world) {
 		w.network = randomNetwork(w.rng)
@@ -60,14 +60,14 @@ func TestPowerCuts(t *testing.T) {
 		for _, p := range w.living() {
 			p.disk.failsIn = 0
 		}
-		w.run(7 * time.Second) // until each request has an answer or counts as unknown
+		w.run(7 * time.Second) // until every request has been answered or timed out
 		w.runUntil(15*time.Second, "one group of all", w.isOneGroup)
 		w.runUntil(10*time.Second, "equal states", w.isConverged)
 		w.checkHistory(16)
 	})
 }
 
-// All processes lose power at a random moment while their group begins.
+// The processes must still form one working group if they all lose power at a random point during bootstrap.
 func TestPowerCutDuringFounding(t *testing.T) {
 	playWithDisks(t, 100, func(w *world) {
 		for range 2 + w.rng.IntN(3) {
@@ -83,7 +83,7 @@ func TestPowerCutDuringFounding(t *testing.T) {
 	})
 }
 
-// All processes lose power just after a confirmation. Any majority of them still has the command.
+// An acknowledged command must survive an immediate power cut on every process, whichever majority comes back.
 func TestConfirmedCommandSurvivesPowerCut(t *testing.T) {
 	playWithDisks(t, 20, func(w *world) {
 		w.startGroup(3)
@@ -100,7 +100,7 @@ func TestConfirmedCommandSurvivesPowerCut(t *testing.T) {
 	})
 }
 
-// A member votes, and loses power. Afterwards it must not vote for another candidate in the same term.
+// A member that loses power just after voting must not vote for another candidate in the same term.
 func TestVoteSurvivesPowerCut(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -134,7 +134,7 @@ func TestVoteSurvivesPowerCut(t *testing.T) {
 	})
 }
 
-// After a restart, the group carries out the new batches of a member, and does not skip them as duplicates.
+// A restarted member's new batches must not be mistaken for duplicates of its earlier ones.
 func TestWritesAfterRestart(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -148,14 +148,14 @@ func TestWritesAfterRestart(t *testing.T) {
 	})
 }
 
-// The leader's answer to a read arrives after the process has restarted, and after the group has confirmed another
-// command. This answer must not permit a read of the new process.
+// A ReadIndex response meant for a member's previous process must not satisfy a read after the restart. Its index may
+// predate a write that has since been acknowledged.
 func TestLateAnswerToFormerProcess(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
 		leader, p := w.leader(), w.follower()
 		read := func(answer func(error)) { w.step(p, Input{Reads: []*Read{{Answer: answer}}}) }
-		for range 10 { // so that the late answer has a high number
+		for range 10 { // give the late response a high request number
 			read(func(error) {})
 			w.run(100 * time.Millisecond)
 		}
@@ -184,8 +184,8 @@ func TestLateAnswerToFormerProcess(t *testing.T) {
 	})
 }
 
-// A voter with a disk keeps its vote for a minute after it has died or left. Then a learner replaces it. If it comes
-// back later, it becomes a learner.
+// A voter with a disk may come back, so it must keep its vote for restartTimeout after it dies or leaves. After that a
+// learner replaces it, and it can only rejoin as a learner.
 func TestVoterWithDiskIsReplacedLate(t *testing.T) {
 	playWithDisks(t, 6, func(w *world) {
 		w.startGroup(4)
@@ -206,7 +206,7 @@ func TestVoterWithDiskIsReplacedLate(t *testing.T) {
 	})
 }
 
-// A process with the disk of an older group stops. The running group goes on.
+// A process whose disk holds another group's data must stop with ErrOtherGroup, without disturbing the running group.
 func TestDiskOfOtherGroup(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -224,7 +224,8 @@ func TestDiskOfOtherGroup(t *testing.T) {
 	})
 }
 
-// A process with the disk of an older group that no user has changed joins the running group, also after its next restart.
+// If no user ever wrote to the group on a process's disk, the process must join the running group instead, and stay in
+// it after another restart.
 func TestUnchangedDiskOfOtherGroup(t *testing.T) {
 	playWithDisks(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -247,7 +248,8 @@ func TestUnchangedDiskOfOtherGroup(t *testing.T) {
 	})
 }
 
-// A process that has missed all changes of its group stays in it, because a peer with these changes needs its vote.
+// A process that missed all its group's writes must not switch to another group, because a peer that has those writes
+// needs its vote.
 func TestUnchangedDiskOfChangedGroup(t *testing.T) {
 	playWithDisks(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -267,7 +269,7 @@ func TestUnchangedDiskOfChangedGroup(t *testing.T) {
 	})
 }
 
-// A process stops if somebody has replaced its disk by an older copy.
+// A process whose disk has been rolled back to an older copy must stop with ErrLostEntries.
 func TestOldCopyOfDisk(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -282,7 +284,7 @@ func TestOldCopyOfDisk(t *testing.T) {
 	})
 }
 
-// After an error of the disk, a member confirms nothing, and does not use the disk again.
+// After a disk error, a member must not acknowledge anything or write to the disk again.
 func TestMemberStopsAfterDiskError(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(2)

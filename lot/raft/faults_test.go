@@ -6,17 +6,16 @@ import (
 	"time"
 )
 
-// A network says how messages travel. Each message takes a random time, so a later one may overtake it.
+// A network configures message delivery. Delays are random, so messages can be reordered.
 type network struct {
-	delay     time.Duration // the longest time that a message takes
-	least     time.Duration // the shortest one
-	loss, dup float64       // the shares of messages that get lost, and that arrive twice
+	delay     time.Duration // maximum latency
+	least     time.Duration // minimum latency
+	loss, dup float64       // probability that a message is lost, or duplicated
 	cut       map[[2]int]int
-	isLost    func(from *proc, f Frame) bool // chooses messages that get lost; nil if there are none
+	isLost    func(from *proc, f Frame) bool // optional; reports whether to drop f
 }
 
-// randomNetwork returns a network without faults for half of the seeds, and one that delays, loses and repeats messages
-// for the others.
+// randomNetwork returns a reliable network half the time, and otherwise one that delays, loses and duplicates messages.
 func randomNetwork(r *rand.Rand) network {
 	n := network{delay: time.Millisecond, cut: make(map[[2]int]int)}
 	if r.IntN(2) == 0 {
@@ -68,7 +67,7 @@ func (w *world) leave(p *proc) {
 	w.after(time.Second, func() { w.kill(p) })
 }
 
-// pause stops a process for a while, as SIGSTOP does. The process reads its messages when it continues.
+// pause freezes p for d, like SIGSTOP. Its inputs queue up until it resumes.
 func (w *world) pause(p *proc, d time.Duration) {
 	w.logf("%d pauses for %v", p.number, d)
 	p.pauses++
@@ -86,7 +85,7 @@ func (w *world) pause(p *proc, d time.Duration) {
 	})
 }
 
-// isolate cuts all links to a process, from a process, or both.
+// isolate cuts p's inbound links, outbound links or both for d.
 func (w *world) isolate(p *proc, d time.Duration, to, from bool) {
 	w.logf("%d is isolated for %v: to %v, from %v", p.number, d, to, from)
 	change := func(by int) {
@@ -103,7 +102,7 @@ func (w *world) isolate(p *proc, d time.Duration, to, from bool) {
 	w.after(d, func() { change(-1) })
 }
 
-// disturb causes a random fault. Others may still be in force.
+// disturb injects a random fault, which may overlap with earlier ones.
 func (w *world) disturb() {
 	all := w.living()
 	p, d := all[w.rng.IntN(len(all))], time.Duration(w.rng.IntN(4000))*time.Millisecond
@@ -112,7 +111,7 @@ func (w *world) disturb() {
 		w.pause(p, d)
 	case kind < 4:
 		w.isolate(p, d, kind != 1, kind != 2)
-	case !w.isWhole(): // another death could leave no majority
+	case !w.isWhole(): // another death could cost the quorum
 	case kind == 4:
 		w.kill(p)
 		w.start()
@@ -122,7 +121,8 @@ func (w *world) disturb() {
 	}
 }
 
-// isWhole reports whether all voters live and know of each other, so that one of them may die.
+// isWhole reports whether it is safe to kill a voter: there are enough of them, and all are alive and agree on the
+// configuration.
 func (w *world) isWhole() bool {
 	all := w.living()
 	latest := slices.MaxFunc(all, func(a, b *proc) int { return int(a.applied) - int(b.applied) })

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// eachField calls f for each field of the struct type S, with a value of S in which only this field is set.
+// eachField calls f once per field of the struct type S, passing a value in which only that field is set.
 func eachField[S any](f func(name string, only S)) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[S]()) {
 		var only S
@@ -39,8 +39,8 @@ func eachField[S any](f func(name string, only S)) {
 	}
 }
 
-// A loop combines the inputs that arrive while the member is busy. Nothing may get lost, whatever an input contains,
-// and whatever comes before and after it.
+// A Loop coalesces the inputs that arrive while its member is busy. No field may be lost, even if empty inputs come
+// before or after.
 func TestCombinedInputs(t *testing.T) {
 	eachField(func(name string, only Input) {
 		if reflect.DeepEqual(only, Input{}) {
@@ -63,7 +63,7 @@ func TestCombinedInputs(t *testing.T) {
 	})
 }
 
-// The loop reports each new status, unless only the time of the latest message has changed.
+// The loop only reports a status that has changed, so the comparison must cover every field except Heard.
 func TestEachFieldChangesStatus(t *testing.T) {
 	eachField(func(name string, only Status) {
 		if got := only.equalsExceptHeard(Status{}); got != (name == "Heard") || (Status{}).equalsExceptHeard(only) != got || !only.equalsExceptHeard(only) {

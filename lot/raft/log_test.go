@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// enter sends a vehicle to a process, and waits until the group has accepted it.
+// enter submits a vehicle through p and runs the world until the write succeeds.
 func (w *world) enter(p *proc, plate string) {
 	w.t.Helper()
 	err := errors.New("no answer")
@@ -17,9 +17,8 @@ func (w *world) enter(p *proc, plate string) {
 	w.runUntil(maxRequestTimeout, "an accepted vehicle", func() bool { return err == nil })
 }
 
-// Two of three members accept a vehicle while the third is isolated. Then one of the two loses its leader for a while,
-// and the other one dies. The vehicle is now only in the log of the member that was without a leader, so that member
-// must still have its log.
+// A member must keep its log however long it goes without a leader, because it may hold the last copy of a committed
+// entry. Here one follower misses the write, the other is isolated for a while, and the leader dies.
 func TestLogOutlivesALostLeader(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -27,7 +26,7 @@ func TestLogOutlivesALostLeader(t *testing.T) {
 		keeper, late := w.procs[leader.number%3], w.procs[(leader.number+1)%3]
 		w.isolate(late, 6*time.Second, true, true)
 		w.enter(leader, "1")
-		w.run(100 * time.Millisecond) // until the other member knows that the vehicle is committed
+		w.run(100 * time.Millisecond) // until keeper learns of the commit
 		w.isolate(keeper, 4*time.Second, true, true)
 		w.run(3 * time.Second)
 		w.kill(leader)
@@ -36,7 +35,7 @@ func TestLogOutlivesALostLeader(t *testing.T) {
 	})
 }
 
-// A new process gets its state as a snapshot, but its confirmation gets lost. The leader sends the snapshot again.
+// If a new process's acknowledgement of a snapshot is lost, the leader must recover and bring it up to date.
 func TestLostConfirmationOfSnapshot(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -60,8 +59,8 @@ func TestLostConfirmationOfSnapshot(t *testing.T) {
 	})
 }
 
-// A follower loses its connection several times. Each time, the leader has removed the entries that it lacks, so it
-// needs a new snapshot.
+// A follower must catch up from a fresh snapshot each time it falls behind the leader's compacted log, not just the
+// first time.
 func TestMemberFallsBehindAgain(t *testing.T) {
 	play(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -80,7 +79,7 @@ func TestMemberFallsBehindAgain(t *testing.T) {
 	})
 }
 
-// A new process takes part in the group only when it has everything that the group had confirmed.
+// A new process must not count as joined until it has applied everything the group had acknowledged.
 func TestJoinedProcessHasLog(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.network = randomNetwork(w.rng)

@@ -15,15 +15,14 @@ import (
 	"time"
 )
 
-// newTestLoop returns the loop of a new member.
 func newTestLoop(number int, send func(Peer, []Frame)) *Loop {
 	return NewLoop(Config{
 		Machine: newTestState(), Rand: rand.New(rand.NewPCG(uint64(number), 1)), Log: slog.New(slog.DiscardHandler), Background: func(f func()) { go f() },
 	}, send)
 }
 
-// startGroup runs three members in this process until ctx ends. The network between them loses nothing while isCut is
-// false.
+// startGroup runs three members until ctx is done, and returns once all are voters and know the leader. Their network
+// drops everything while isCut is true.
 func startGroup(ctx context.Context, isCut *atomic.Bool) (all []*Loop) {
 	var mu sync.Mutex
 	byID := func(id ID) *Loop {
@@ -95,14 +94,13 @@ func TestStatusIsReportedBeforeSending(t *testing.T) {
 	})
 }
 
-// request is a read or a write, and counts its answers.
+// A request is a read or a write, depending on its name, that counts its answers.
 type request struct {
 	name    string
 	answers atomic.Int32
 	err     error // the last answer
 }
 
-// input returns the request as an input for a member.
 func (r *request) input() Input {
 	answer := func(err error) {
 		r.err = err
@@ -114,7 +112,7 @@ func (r *request) input() Input {
 	return Input{Writes: []*Write{{Command: []byte("+1"), Answer: func(_ any, err error) { answer(err) }}}}
 }
 
-// Callers send requests at the same moment as the member closes. Each request gets exactly one answer.
+// Every request that races with the loop's shutdown must get exactly one answer.
 func TestRequestsWhileLoopCloses(t *testing.T) {
 	for range 20 {
 		ctx, stop := context.WithCancel(t.Context())
@@ -125,9 +123,9 @@ func TestRequestsWhileLoopCloses(t *testing.T) {
 		if err := l.Read(); !errors.Is(err, ErrTooFew) {
 			t.Fatalf("a member alone answers %v", err)
 		}
-		// The test keeps the mutex until all wait for it, releases it, and takes it again at once. A goroutine that has waited
-		// for a millisecond and then comes too late makes a sync.Mutex serve all goroutines in their order. So half of the
-		// callers get the mutex before the loop closes, and the others after it.
+		// Force l.mu into starvation mode, in which waiters get it in FIFO order: hold it until they have been queued
+		// for over a millisecond, then release it and grab it straight back. Half the callers then get the mutex before
+		// the loop closes, and the rest after.
 		l.mu.Lock()
 		began, requests := time.Now(), make([]request, 64)
 		var waiting atomic.Int32
@@ -159,7 +157,7 @@ func TestRequestsWhileLoopCloses(t *testing.T) {
 	}
 }
 
-// Goroutines share a Read only until the member begins it. A later caller needs a later answer of the leader.
+// Concurrent callers may share a Read only until the member starts it. A later caller needs a fresh response from the leader.
 func TestLateReadIsNotShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isCut atomic.Bool
@@ -184,8 +182,8 @@ func TestLateReadIsNotShared(t *testing.T) {
 	})
 }
 
-// A member closes while it waits for the leader. It answers all requests, and says whether the group may still carry
-// them out.
+// On shutdown, every pending request must be answered: with ErrUnknown if it is a write that may still commit, and
+// otherwise with ErrClosed.
 func TestCloseAnswersWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())

@@ -20,8 +20,8 @@ var (
 	simRounds = flag.Int("sim.rounds", 0, "number of rounds of each simulation (0: a few)")
 )
 
-// play runs a simulation several times, each time with another seed. The flags -sim.seed and -sim.rounds=1 repeat a
-// run.
+// play runs a simulation once per round, each with a different seed. Unless testkit.Long is set, it runs only a
+// twentieth of the rounds. To reproduce one, pass -sim.seed and -sim.rounds=1.
 func play(t *testing.T, rounds int, f func(*world)) {
 	seed := testkit.SeedFrom(t, *simSeed)
 	if !testkit.Long {
@@ -33,8 +33,7 @@ func play(t *testing.T, rounds int, f func(*world)) {
 	}
 }
 
-// disturbClients lets clients send requests for 20 seconds, while random faults happen. Then it waits until all
-// processes have the same state again.
+// disturbClients runs clients for 20 seconds while injecting random faults, then waits for the processes to converge.
 func (w *world) disturbClients() {
 	until := w.now.Add(20 * time.Second)
 	for id := range 16 {
@@ -44,12 +43,12 @@ func (w *world) disturbClients() {
 		w.run(time.Duration(w.rng.IntN(2500)) * time.Millisecond)
 		w.disturb()
 	}
-	w.run(7 * time.Second) // until each request has an answer or counts as unknown
+	w.run(7 * time.Second) // until every request has been answered or timed out
 	w.runUntil(15*time.Second, "one group of all", w.isOneGroup)
 	w.runUntil(10*time.Second, "equal states", w.isConverged)
 }
 
-// Up to seven processes keep a log, while some of them die, leave, stop, or lose links. All answers must fit one order.
+// The history must stay linearizable while processes die, leave, pause or lose links, in groups of three to seven.
 func TestRounds(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.network = randomNetwork(w.rng)
@@ -59,8 +58,8 @@ func TestRounds(t *testing.T) {
 	})
 }
 
-// Processes start at the same time, and clients send requests at once. Some processes stop for a while. They always end
-// up in one group, which still has every command that was answered.
+// Processes that start together must end up in one group without losing an acknowledged command, even if clients write
+// during bootstrap and some processes pause.
 func TestFounding(t *testing.T) {
 	play(t, 200, func(w *world) {
 		w.slow = 400 * time.Millisecond
@@ -84,7 +83,8 @@ func TestFounding(t *testing.T) {
 	})
 }
 
-// Two processes start in the same millisecond and draw the same ID. They still end up as two members of one group.
+// Two processes that start in the same millisecond can draw the same ID. They must still become distinct members of one
+// group.
 func TestEqualIDs(t *testing.T) {
 	play(t, 40, func(w *world) {
 		for range 2 + w.rng.IntN(6) {
@@ -100,7 +100,7 @@ func TestEqualIDs(t *testing.T) {
 	})
 }
 
-// A peer with the ID of the leader appears after the group has been founded. The leader keeps its ID and its vote.
+// If a peer with the leader's ID appears after bootstrap, the leader must keep its ID and leave the configuration alone.
 func TestPeerWithIDOfLeader(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(3)
@@ -113,8 +113,8 @@ func TestPeerWithIDOfLeader(t *testing.T) {
 	}
 }
 
-// A founder is paused for so long that its second voter leaves the group. The founder must then stop waiting for
-// this voter.
+// If the founder pauses for so long that its second voter abandons the group, it must stop waiting for that voter when
+// it resumes.
 func TestFounderPauses(t *testing.T) {
 	play(t, 60, func(w *world) {
 		var founder *proc
@@ -122,7 +122,7 @@ func TestFounderPauses(t *testing.T) {
 		w.network.isLost = func(from *proc, f Frame) bool {
 			entries := f.message.GetEntries()
 			if founder == nil && len(entries) > 0 && entries[len(entries)-1].GetType() == raftpb.EntryConfChangeV2 && len(from.conf.learners) > 0 {
-				founder = from // it gives a vote to another process
+				founder = from // it is promoting a learner
 				w.after(delay, func() { w.pause(from, orphanDelay+time.Duration(w.rng.IntN(3000))*time.Millisecond) })
 			}
 			return false
@@ -136,8 +136,8 @@ func TestFounderPauses(t *testing.T) {
 	})
 }
 
-// A majority of the voters dies at once. The others may lack what the dead ones had answered, so they refuse
-// everything, also when new processes have started.
+// Once a majority of diskless voters has died, the survivors may be missing acknowledged writes. They must refuse every
+// request, even after new processes start.
 func TestSurvivorRefuses(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3 + w.rng.IntN(3))
@@ -164,7 +164,7 @@ func TestSurvivorRefuses(t *testing.T) {
 	})
 }
 
-// A process alone refuses everything at once.
+// A lone process must refuse reads and writes immediately.
 func TestOneProcessRefuses(t *testing.T) {
 	w := newWorld(t, 1)
 	p, refusals := w.start(), 0
@@ -183,8 +183,8 @@ func TestOneProcessRefuses(t *testing.T) {
 	}
 }
 
-// A founder whose messages do not arrive is the only voter of its group. It accepts nothing, because it may still have
-// to leave this group for another one.
+// A founder whose messages are all lost is its group's only voter. It must not accept writes, because it may yet have
+// to abandon that group for another.
 func TestFounderAloneRefuses(t *testing.T) {
 	w := newWorld(t, 1)
 	w.network.loss = 1
@@ -202,8 +202,8 @@ func TestFounderAloneRefuses(t *testing.T) {
 	w.runUntil(5*time.Second, "one group of all", w.isOneGroup)
 }
 
-// A rolling restart kills the next process of a group as soon as the new process takes part. The group must then go on,
-// and not wait for the vote of a dead process.
+// A rolling restart kills the next process as soon as the last replacement reports that it can tolerate a failure. By
+// then, the group must not depend on a dead process's vote.
 func TestReplaceEachProcess(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.startGroup(3)
@@ -220,7 +220,7 @@ func TestReplaceEachProcess(t *testing.T) {
 	})
 }
 
-// A learner that hears nothing from the leader reports that it has none, although a learner never calls an election.
+// Learners never campaign, but one that stops hearing from the leader must still report that it has none.
 func TestSilentLearner(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(4)
@@ -230,8 +230,8 @@ func TestSilentLearner(t *testing.T) {
 	w.runUntil(3*time.Second, "a learner with a leader", func() bool { return learner.leader != 0 })
 }
 
-// A leader is paused, and the others elect a new one and accept a vehicle. The old leader still believes that it leads
-// when it continues. A read there must not miss the vehicle.
+// A leader that was deposed while paused still believes it is the leader when it resumes. It must not serve a read that
+// misses its successor's write.
 func TestReadAtFormerLeader(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -248,7 +248,7 @@ func TestReadAtFormerLeader(t *testing.T) {
 				w.fail("the former leader answers a read without the vehicle")
 			}
 		}}
-		former.missed = slices.Insert(former.missed, 0, Input{Reads: []*Read{read}}) // it reads this before any message
+		former.missed = slices.Insert(former.missed, 0, Input{Reads: []*Read{read}}) // ahead of any queued message
 		w.runUntil(10*time.Second, "an answer", func() bool { return isAnswered })
 	})
 }

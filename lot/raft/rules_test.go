@@ -14,8 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Each member in turn is isolated while all of them get requests, again and again. Each request gets exactly one
-// answer, and then no member keeps anything of it.
+// While the members are isolated in turn, every request must get exactly one answer and leave no state behind.
 func TestRequestsLeaveNothing(t *testing.T) {
 	play(t, 5, func(w *world) {
 		w.startGroup(5)
@@ -48,7 +47,7 @@ func TestRequestsLeaveNothing(t *testing.T) {
 	})
 }
 
-// The log of each member stays short, however many commands the group carries out. A member knows the size of its log.
+// Compaction must keep every member's log bounded, and logSize must track the bytes that remain.
 func TestLogStaysShort(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(3)
@@ -79,8 +78,8 @@ func TestLogStaysShort(t *testing.T) {
 	}
 }
 
-// A batch keeps each command and the order. It ends at the limit, and holds at least one command, however large that
-// is.
+// Batching must preserve the commands and their order. A batch ends at the size limit but always takes at least one
+// command, however large.
 func TestBatchesKeepCommands(t *testing.T) {
 	var all []*Write
 	for i := range 1000 {
@@ -118,7 +117,7 @@ func TestBatchesKeepCommands(t *testing.T) {
 	}
 }
 
-// The slower the links, the longer a member waits, up to a limit.
+// Timeouts and the leader's tick interval must scale with the round-trip time. The request timeout is capped.
 func TestTimesGrowWithRoundTrip(t *testing.T) {
 	for _, c := range []struct{ roundTrip, patience, repeat, interval time.Duration }{
 		{0, minRequestTimeout, electionTimeout, tick},
@@ -138,7 +137,7 @@ func TestTimesGrowWithRoundTrip(t *testing.T) {
 	}
 }
 
-// A request waits only if the group may soon be able to answer it. The error says what is missing.
+// A request may wait only if the group could soon be able to answer it. Its error must say what it was waiting for.
 func TestLimitOfRequests(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	three, lost := configuration{voters: []ID{1, 2, 3}}, now.Add(-newLeaderTimeout-1)
@@ -163,7 +162,7 @@ func TestLimitOfRequests(t *testing.T) {
 	}
 }
 
-// Requests expire exactly at their limit, in their order, and each gets one answer.
+// Each request must expire exactly at its deadline and get one answer. For a write that was already sent, that is ErrUnknown.
 func TestRequestsExpireAtLimit(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	const patience, limit = 5 * time.Second, 3 * time.Second
@@ -207,7 +206,7 @@ func TestRequestsExpireAtLimit(t *testing.T) {
 	}
 }
 
-// The process with the lowest ID founds a group, if it sees enough others and no group.
+// Only the process with the lowest ID may bootstrap, and only if it sees enough peers and no existing group.
 func TestWhoFoundsGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
@@ -238,7 +237,7 @@ func TestWhoFoundsGroup(t *testing.T) {
 	}
 }
 
-// A member leaves its group only if the group has confirmed nothing, or has ended.
+// A member may abandon its group only if the group has acknowledged nothing or is defunct.
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)
@@ -274,7 +273,7 @@ func TestWhoLeavesGroup(t *testing.T) {
 	}
 }
 
-// A member remembers that a voter has left, even if the process of that voter later reports another former ID.
+// A member must remember that a voter has left, even if that process changes its ID again and reports a different Former.
 func TestVoterLeavesTwice(t *testing.T) {
 	m := GroupMember{id: 1, membership: membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
@@ -284,7 +283,7 @@ func TestVoterLeavesTwice(t *testing.T) {
 	}
 }
 
-// If a process leaves a group before it has stored an entry, its former ID does not change.
+// Leaving a group without having stored any of its entries must not overwrite Former.
 func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	m := New(Config{Rand: rand.New(rand.NewPCG(1, 2))}, time.Unix(1e9, 0))
 	voter := m.id
@@ -296,7 +295,8 @@ func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	}
 }
 
-// The member with the lowest ID may stand for election first. If it does not win, each other member gets a turn.
+// Whatever order the claims arrive in, exactly one member must have election priority. The lowest ID goes first, and
+// every other member must eventually get a turn.
 func TestEachMemberGetsTurn(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	ids := []ID{1<<60 | 5, 1<<60 | 1<<40, 1<<60 | 1<<41, 3 << 60, 1 << 61}
@@ -334,8 +334,8 @@ func TestEachMemberGetsTurn(t *testing.T) {
 	}
 }
 
-// A member encodes one snapshot at a time, in the background, and uses it until its log no longer has the entries after
-// it. The snapshot has the state at the time of the request, even if the state changes before the encoding.
+// A member must encode one snapshot at a time, in the background, and reuse it until the log is compacted past it. The
+// snapshot must capture the state when it was requested, even if that changes before encoding.
 func TestSnapshotIsEncodedOnce(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(3)
@@ -378,7 +378,7 @@ func TestSnapshotIsEncodedOnce(t *testing.T) {
 	}
 }
 
-// A member reports when it last heard the leader. A new leader ends the silence.
+// Status.Heard must stay fresh while a follower hears the leader, go stale while it is isolated, and recover afterwards.
 func TestSilence(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(3)

@@ -16,22 +16,22 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A world simulates processes and their network in virtual time. It has one goroutine, so a seed repeats each run.
+// A world simulates processes and their network in virtual time. It runs on one goroutine, so a seed fully determines a run.
 type world struct {
 	t        *testing.T
 	rng      *rand.Rand
 	now      time.Time
 	events   events
 	count    int
-	procs    []*proc // all that ever ran
+	procs    []*proc // including dead ones
 	network  network
-	known    map[[2]int]time.Time // when a process sees another one for the first time
-	slow     time.Duration        // how long that takes at most
+	known    map[[2]int]time.Time // when each process discovers each peer
+	slow     time.Duration        // maximum discovery delay
 	history  []operation
 	trace    []string
-	hasDisks bool          // each new process gets a disk
-	syncTime time.Duration // each sync takes between half of this time and all of it
-	onStop   func(*proc)   // handles a process that has stopped; nil: the test fails
+	hasDisks bool          // whether new processes get a disk
+	syncTime time.Duration // a sync takes 50 to 100% of this
+	onStop   func(*proc)   // called when a member stops with an error; if nil, the test fails
 }
 
 // A proc is a simulated process.
@@ -39,15 +39,15 @@ type proc struct {
 	*GroupMember
 	number   int
 	state    *testState
-	disk     *testDisk // nil if the process has none
+	disk     *testDisk // nil if diskless
 	isDead   bool
-	isEnding bool // it was asked to leave
-	pauses   int  // the number of pauses that have not ended
+	isEnding bool // asked to leave
+	pauses   int  // number of overlapping pauses in effect
 	pausedAt time.Time
 	resumed  time.Time // when the last pause ended
-	missed   []Input   // while it is paused
+	missed   []Input   // inputs queued during a pause
 	wakeAt   time.Time
-	peers    string // what the process knows of its peers
+	peers    string // the last peer list it was given, formatted
 }
 
 type event struct {
@@ -75,7 +75,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	if testkit.Race {
 		t.Skip("a world runs on one goroutine, so the race detector can only slow it down")
 	}
-	cryptotest.SetGlobalRandom(t, seed) // go.etcd.io/raft takes its election timeouts from there
+	cryptotest.SetGlobalRandom(t, seed) // go.etcd.io/raft draws its election timeouts from crypto/rand
 	return &world{t: t, rng: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0), network: network{delay: time.Millisecond, cut: make(map[[2]int]int)}, known: make(map[[2]int]time.Time)}
 }
 
@@ -96,7 +96,7 @@ func (w *world) run(d time.Duration) {
 	}
 }
 
-// runUntil runs until a condition holds, and fails the test if it does not hold after limit.
+// runUntil advances the simulation until f returns true, and fails the test if that takes longer than limit.
 func (w *world) runUntil(limit time.Duration, what string, f func() bool) {
 	w.t.Helper()
 	for end := w.now.Add(limit); !f(); {
@@ -124,7 +124,7 @@ func (p *proc) String() string {
 	return fmt.Sprintf("%d: %x group %x served %v leader %x term %d applied %d voters %x learners %x joint %v peers %s", p.number, p.id, p.group, p.milestones.isEstablished, p.leader, p.term, p.applied, p.conf.voters, p.conf.learners, p.conf.isJoint(), p.peers)
 }
 
-// setTime gives the virtual time to a message in the log.
+// setTime is a slog ReplaceAttr hook that stamps records with the virtual time.
 func (w *world) setTime(_ []string, a slog.Attr) slog.Attr {
 	if a.Key == slog.TimeKey {
 		a.Value = slog.StringValue(w.now.Format("04:05.000"))
@@ -148,7 +148,7 @@ func (w *world) start() *proc {
 	return w.startWith(nil)
 }
 
-// startWith starts a process with a disk, which may be nil.
+// startWith starts a process that recovers from disk, or a diskless one if disk is nil.
 func (w *world) startWith(disk *testDisk) *proc {
 	state := newTestState()
 	p := &proc{state: state, disk: disk, number: len(w.procs) + 1}
@@ -161,7 +161,7 @@ func (w *world) startWith(disk *testDisk) *proc {
 		Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level, ReplaceAttr: w.setTime})), Background: func(f func()) { w.after(time.Millisecond, f) },
 	}, w.now)
 	if w.rng.IntN(2) == 0 {
-		p.maxEntries = 40 // then members that are slightly behind need snapshots
+		p.maxEntries = 40 // so that even a small lag requires a snapshot
 	}
 	if disk != nil {
 		p.Disk = disk
@@ -176,7 +176,7 @@ func (w *world) startWith(disk *testDisk) *proc {
 	return p
 }
 
-// startGroup starts processes, and waits until they belong to one group.
+// startGroup starts count processes and waits for them to form one group.
 func (w *world) startGroup(count int) {
 	w.t.Helper()
 	for range count {
@@ -185,7 +185,7 @@ func (w *world) startGroup(count int) {
 	w.runUntil(15*time.Second, "one group of all", w.isOneGroup)
 }
 
-// watchPeers tells a process which peers it has, as gossip does.
+// watchPeers stands in for gossip, keeping p informed of the peers it can see.
 func (w *world) watchPeers(p *proc) {
 	if p.isDead {
 		return
@@ -203,10 +203,10 @@ func (w *world) watchPeers(p *proc) {
 	w.after(time.Duration(20+w.rng.IntN(20))*time.Millisecond, func() { w.watchPeers(p) })
 }
 
-// seemsDead reports whether a process has been silent for so long that the others believe that it is dead.
+// seemsDead reports whether p has been paused long enough for its peers to declare it failed.
 func (w *world) seemsDead(p *proc) bool { return p.pauses > 0 && w.now.Sub(p.pausedAt) > time.Second }
 
-// knows reports whether a process has found a peer yet.
+// knows reports whether p has discovered o yet. The first call for a pair starts the discovery delay.
 func (w *world) knows(p, o *proc) bool {
 	pair := [2]int{p.number, o.number}
 	if w.known[pair].IsZero() {
@@ -218,7 +218,7 @@ func (w *world) knows(p, o *proc) bool {
 	return !w.now.Before(w.known[pair])
 }
 
-// step gives an input to a process, and sends its messages.
+// step feeds in to p, then sends the resulting messages, starts its disk writes and schedules its next wakeup.
 func (w *world) step(p *proc, in Input) {
 	if p.isDead {
 		return
@@ -254,7 +254,7 @@ func (w *world) step(p *proc, in Input) {
 	}
 }
 
-// checkTail compares the end of the log that a status has with the storage of the algorithm.
+// checkTail checks the log tail in p's status against its Raft storage.
 func (w *world) checkTail(p *proc) {
 	tail := p.status().Tail()
 	first, _ := p.storage.FirstIndex()
@@ -269,12 +269,11 @@ func (w *world) checkTail(p *proc) {
 	}
 }
 
-// leader returns the process that leads the group.
 func (w *world) leader() *proc {
 	return w.procs[slices.IndexFunc(w.procs, func(p *proc) bool { return !p.isDead && p.id == p.leader })]
 }
 
-// votersOf returns how many voters a group with so many processes should have.
+// votersOf returns how many voters a group of count processes should have.
 func votersOf(count int) int {
 	if count >= manyVoters {
 		return manyVoters
@@ -282,7 +281,7 @@ func votersOf(count int) int {
 	return min(count, fewVoters)
 }
 
-// isOneGroup reports whether all living processes belong to the same group, which has as many voters as it should.
+// isOneGroup reports whether all live processes are in one group, with a leader and the right number of voters.
 func (w *world) isOneGroup() bool {
 	all := w.living()
 	return !slices.ContainsFunc(all, func(p *proc) bool {

@@ -8,20 +8,20 @@ import (
 
 var errTestDisk = errors.New("the disk has failed")
 
-// A testDisk is a Disk that forgets in a power cut what was not synced.
+// A testDisk is an in-memory Disk that can lose unsynced records in a power cut.
 type testDisk struct {
 	world        *world
 	records      [][]byte
-	synced       int // the number of records that survive a power cut
-	syncing      int // the number of further records that survive when the running sync has finished
-	maxRecords   int // the disk needs a snapshot when it has this many records
+	synced       int // number of records guaranteed to survive a power cut
+	syncing      int // number of additional records covered by the sync in progress
+	maxRecords   int // record count at which NeedsSnapshot returns true
 	isCompacting bool
-	failsIn      int  // n: the n-th sync from now fails; 0: no sync fails
-	isBusy       bool // the process has not learned the result of its latest saves yet
+	failsIn      int  // if positive, the nth sync from now fails
+	isBusy       bool // saves are in flight; tests set it to hang the disk
 }
 
-// write carries out the saves of a process. Their records reach the disk at once, but survive a power cut only when
-// their sync has finished.
+// write performs p's pending saves. The records are appended immediately, but aren't durable until the simulated sync
+// completes.
 func (w *world) write(p *proc) {
 	d := p.disk
 	if d == nil || d.isBusy || p.isDead || p.Err() != nil {
@@ -68,17 +68,17 @@ func (d *testDisk) Compact(encode func() []byte) {
 	})
 }
 
-// copy returns a new disk with the first records of d.
+// copy returns a new disk holding the first count records of d.
 func (d *testDisk) copy(count int) *testDisk {
 	return &testDisk{world: d.world, records: slices.Clone(d.records[:count]), synced: count, maxRecords: d.maxRecords}
 }
 
-// newDisk returns an empty disk. Half of these disks often need a snapshot.
+// newDisk returns an empty disk, which has an even chance of needing frequent snapshots.
 func (w *world) newDisk() *testDisk {
 	return &testDisk{world: w, maxRecords: []int{50, 1e9}[w.rng.IntN(2)]}
 }
 
-// cutPower kills a process, and leaves only a part of its unsynced records on its disk.
+// cutPower kills p and drops a random suffix of its unsynced records.
 func (w *world) cutPower(p *proc) {
 	w.kill(p)
 	kept := p.disk.synced
@@ -88,7 +88,6 @@ func (w *world) cutPower(p *proc) {
 	p.disk = p.disk.copy(kept)
 }
 
-// restart starts a new process with the disk of a dead one.
 func (w *world) restart(dead *proc) *proc {
 	w.logf("%d comes back", dead.number)
 	return w.startWith(dead.disk.copy(len(dead.disk.records)))

@@ -8,8 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// On slow links, each member still answers every request, and the group elects a new leader after the death of the old
-// one.
+// With 400 ms of latency, every member must still serve reads and writes, both before and after a leader failover.
 func TestSlowLinks(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.network.delay, w.network.least = 400*time.Millisecond, 390*time.Millisecond
@@ -41,7 +40,7 @@ func TestSlowLinks(t *testing.T) {
 	})
 }
 
-// The same as TestRounds, but each message takes up to 400 ms. At the end, each process answers.
+// This is TestRounds with latencies of up to 400 ms. Every process must accept a write at the end.
 func TestSlowRounds(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.network = randomNetwork(w.rng)
@@ -50,7 +49,7 @@ func TestSlowRounds(t *testing.T) {
 		w.startGroup(3 + 2*w.rng.IntN(2))
 		w.disturbClients()
 		w.network.loss = 0
-		w.run(snapshotTimeout) // until the leader repeats what got lost
+		w.run(snapshotTimeout) // until the leader has resent whatever was lost
 		for _, p := range w.living() {
 			w.enter(p, "1")
 		}
@@ -58,8 +57,7 @@ func TestSlowRounds(t *testing.T) {
 	})
 }
 
-// With syncs of up to a second, the group answers each of many overlapping requests. After the death of the leader, the
-// others elect a new one in one term.
+// With syncs of up to a second, overlapping requests must all succeed, and replacing a dead leader must take only one term.
 func TestSlowDisks(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.hasDisks, w.syncTime = true, []time.Duration{50, 300, 1000}[w.rng.IntN(3)]*time.Millisecond
@@ -92,7 +90,7 @@ func TestSlowDisks(t *testing.T) {
 	})
 }
 
-// The disk of one voter hangs. Its requests end in time, it confirms nothing, and the others go on.
+// If a voter's disk hangs, a write through it must promptly fail with ErrUnknown, and the others must stay available.
 func TestHangingDisk(t *testing.T) {
 	playWithDisks(t, 6, func(w *world) {
 		w.startGroup(3)
@@ -106,7 +104,8 @@ func TestHangingDisk(t *testing.T) {
 	})
 }
 
-// No message of a member precedes the sync of its term and its vote, and no confirmation precedes that of its entries.
+// A member must sync its term before sending anything but a pre-vote message in it, and sync entries before
+// acknowledging them.
 func TestMessagesFollowSyncs(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.hasDisks, w.syncTime = true, 200*time.Millisecond
@@ -130,7 +129,7 @@ func TestMessagesFollowSyncs(t *testing.T) {
 	})
 }
 
-// On slow disks, a request waits longer than usual, unless its process is about to leave.
+// Slow disks extend the request timeout, but a process that is about to leave must not wait that long.
 func TestLeavingProcessWaitsLess(t *testing.T) {
 	play(t, 1, func(w *world) {
 		w.hasDisks, w.syncTime = true, time.Second

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// If the network is divided while processes start, each side founds a group and accepts commands. After the heal, only the
-// older group goes on. The members of the other one refuse everything, also if they lose sight of the older group again.
+// If the network is partitioned during startup, each side bootstraps its own group and accepts writes. Once they meet,
+// only the older group may continue. The younger one must refuse writes, even if it loses sight of the older one again.
 func TestTwoGroups(t *testing.T) {
 	play(t, 10, func(w *world) {
 		older, younger := []*proc{w.start(), w.start(), w.start()}, []*proc{}
@@ -57,15 +57,14 @@ func TestTwoGroups(t *testing.T) {
 		cut(-1)
 		for _, p := range younger {
 			w.kill(p)
-			again := w.start() // its empty log must not make it yield to the rest of the younger group
+			again := w.start() // with its empty log, it must not yield to the younger group
 			w.runUntil(3*time.Second, "the restarted process in the older group", func() bool { return again.state.plates["2"] })
 		}
 		w.runUntil(10*time.Second, "one group of all", w.isOneGroup)
 	})
 }
 
-// A partition separates two of five processes from the others. The side with three processes goes on, also if it has lost
-// the leader. The other side refuses everything.
+// In a 3-2 partition, the majority must accept writes whichever side the leader was on, and the minority must refuse them.
 func TestLargerSideGoesOn(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.startGroup(5)
@@ -90,7 +89,8 @@ func TestLargerSideGoesOn(t *testing.T) {
 	})
 }
 
-// open makes the leader of each group carry out a command that comes from no user, as a new lot does.
+// open polls p, and if it comes to lead a fresh group, submits a command that doesn't count as a user's change. A new
+// lot does the same.
 func (w *world) open(p *proc) {
 	if p.leader == p.id && p.milestones.isEstablished && !p.milestones.hasAppliedBatch {
 		w.step(p, Input{Writes: []*Write{{Command: []byte("!open"), Answer: func(any, error) {}}}})
@@ -98,8 +98,8 @@ func (w *world) open(p *proc) {
 	w.after(10*time.Millisecond, func() { w.open(p) })
 }
 
-// Some processes find each other late, so they found two groups without any fault of the network. If no user has changed
-// anything in the younger group, it dissolves, and its processes join the older one.
+// Slow discovery can produce two groups without any network fault. If no user has written to the younger one, it must
+// dissolve and its processes must join the older one.
 func TestYoungerGroupDissolves(t *testing.T) {
 	play(t, 100, func(w *world) {
 		w.slow = 3 * time.Second
@@ -114,8 +114,8 @@ func TestYoungerGroupDissolves(t *testing.T) {
 	})
 }
 
-// A user changes a group a moment before its leader meets an older group. The leader then orders the end of its group
-// before it has carried out the change. The change is first in the log, so the group confirms it, and does not end.
+// A user's write can be in the log, but not yet applied, when the leader meets an older group and proposes to dissolve
+// its own. The write comes first, so it must succeed and cancel the dissolution.
 func TestChangeWhileGroupDissolves(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -142,7 +142,7 @@ func TestChangeWhileGroupDissolves(t *testing.T) {
 	})
 }
 
-// Only the younger of two groups has a change of a user. The older one dissolves, and its processes join the younger one.
+// If users have written only to the younger of two groups, it is the older one that must dissolve and join it.
 func TestUnchangedOlderGroupDissolves(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// testState is a lot with a few spaces.
+// testState is a toy state machine: a lot with testSpaces spaces.
 type testState struct{ plates map[string]bool }
 
 const testSpaces = 5
@@ -20,7 +20,7 @@ func (s *testState) IsFromUser(command []byte) bool { return command[0] != '!' }
 func applyTest(plates map[string]bool, command string) string {
 	plate := command[1:]
 	switch {
-	case command[0] == '!': // a process has opened the lot
+	case command[0] == '!': // opening the lot is a no-op
 	case command[0] == '+' && plates[plate]:
 		return "in"
 	case command[0] == '+' && len(plates) >= testSpaces:

@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// commandsIn returns the commands in some batches.
 func commandsIn(batches []Batch) (all []string) {
 	for _, b := range batches {
 		for _, command := range b.Commands {
@@ -16,8 +15,8 @@ func commandsIn(batches []Batch) (all []string) {
 	return all
 }
 
-// TestStatus isolates a leader. Its status shows a command that the group never accepts, and the status of each other
-// member shows how the group elects a new leader.
+// An isolated leader's status must show its write as uncommitted, and after the heal as replaced. The other members'
+// statuses must show the votes of the election that deposed it.
 func TestStatus(t *testing.T) {
 	w := newWorld(t, 1)
 	for range 3 {
@@ -48,7 +47,7 @@ func TestStatus(t *testing.T) {
 	}
 	w.runUntil(5*time.Second, "equal logs", func() bool { return old.leader == others[0].leader })
 	w.runUntil(time.Second, "a log without the lonely command", func() bool { return len(old.status().Uncommitted()) == 0 })
-	for range 3 { // later entries replace nothing, so the latest replacement stays the same
+	for range 3 { // later appends must not clear Replaced
 		if old.state.plates["lonely"] || !slices.Contains(commandsIn(old.status().Replaced()), "+lonely") {
 			t.Error("the new leader has not replaced the command of the isolated one")
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A configuration is written as "a b | c": the voters a and b, and the learner c. Living processes are written as
-// "a b- c*": b leaves, and c has nearly the whole log. The process of the voter "d!" has certainly ended.
+// In a configuration, "a b | c" means voters a and b and learner c, and "d!" is a voter whose process is known to have
+// exited. In the list of live processes, "b-" is leaving and "c*" has caught up with the log.
 func TestPlan(t *testing.T) {
 	for _, tc := range []struct {
 		name, now, living, want string
