@@ -30,7 +30,7 @@ import (
 	"parking/node/member"
 )
 
-// A memberList is the list of members that all nodes of a test share.
+// A memberList is a fake membership list that several nodes can share.
 type memberList struct {
 	mu  sync.Mutex
 	all []member.Member // sorted by name
@@ -42,7 +42,7 @@ func (l *memberList) Members() []member.Member {
 	return slices.Clone(l.all)
 }
 
-// set adds a member, or replaces the one with the same name.
+// set adds m, replacing any member with the same name.
 func (l *memberList) set(m member.Member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,21 +56,21 @@ func (*memberList) ReportDeath(member.Death) error { return nil }
 func (*memberList) RefuteLeave(string)             {}
 func (*memberList) Deaths() <-chan member.Death    { return nil }
 
-// A groupNode is a process of a node that has only a ledger and the connections to the other nodes.
+// A groupNode is a stripped-down node: just a ledger and its links to the others.
 type groupNode struct {
 	*Ledger
 	host  *simnet.Host
-	end   func() // ends the process, and waits until it has ended
+	end   func() // stops the process and waits for it
 	feed  *news.Follower
-	reads atomic.Int32 // the number of events about reads
+	reads atomic.Int32 // number of news.Read events
 
 	quorumChanges atomic.Int32
 }
 
-// notices returns what the node has announced to its user since the last call: texts, and the names of new leaders.
+// notices returns the notices and newly elected leaders that n has announced since the last call.
 func (n *groupNode) notices() (texts, leaders []string) {
 	ended, cancel := context.WithCancel(context.Background())
-	cancel() // so that Next does not wait for further events
+	cancel() // so that Next doesn't block
 	for {
 		events, _ := n.feed.Next(ended)
 		if len(events) == 0 {
@@ -91,10 +91,10 @@ func (n *groupNode) notices() (texts, leaders []string) {
 type group struct {
 	t       *testing.T
 	network *simnet.Network
-	members *memberList // of the nodes that start from now on
+	members *memberList // the list given to newly started nodes
 	keys    *cookie.Keys
 	started int
-	nodes   map[string]*groupNode // the running processes, by the node's name
+	nodes   map[string]*groupNode // running processes, by node name
 }
 
 func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
@@ -105,8 +105,8 @@ func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 			t.Fatal(err)
 		}
 		g := &group{t: t, network: simnet.New(1, time.Millisecond), members: new(memberList), keys: keys, nodes: make(map[string]*groupNode)}
-		defer func() { // also after a fatal error, because the test ends only with its goroutines
-			for _, n := range g.nodes { // connections end only on links that are not cut
+		defer func() { // deferred, because synctest waits for all goroutines even after t.Fatal
+			for _, n := range g.nodes { // connections can't close across a cut
 				for _, o := range g.nodes {
 					g.network.Heal(n.host, o.host)
 				}
@@ -114,23 +114,23 @@ func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 			for name := range g.nodes {
 				g.stop(name, member.Left)
 			}
-			time.Sleep(time.Minute) // an HTTP client goes on connecting for a moment after its call was cancelled
+			time.Sleep(time.Minute) // an HTTP client keeps dialling briefly after its call is cancelled
 		}()
 		f(t, g)
 	})
 }
 
-// An endpoint connects a new process to the network of a group.
+// An endpoint is one process's attachment to the group's network.
 type endpoint struct {
 	Config
 	host        *simnet.Host
 	certificate *cookie.Certificate
-	ctx         context.Context // ends with the process
+	ctx         context.Context // cancelled when the process stops
 	running     sync.WaitGroup
-	end         func() // ends the process, and waits until it has ended
+	end         func() // stops the process and waits for it
 }
 
-// connect makes an endpoint for a new process of a node, and adds the process to the members.
+// connect creates an endpoint for a new incarnation of the named node and adds it to the member list.
 func (g *group) connect(name string) *endpoint {
 	g.t.Helper()
 	g.started++
@@ -165,7 +165,7 @@ func (g *group) connect(name string) *endpoint {
 	return e
 }
 
-// A pushHandler passes messages to a function, and fails the test if the node refuses one.
+// A pushHandler forwards messages to push, and fails the test if one is refused.
 type pushHandler struct {
 	t    *testing.T
 	name string
@@ -178,7 +178,7 @@ func (r pushHandler) Refuse(what, from string, err error) {
 	r.t.Errorf("%s refuses a %s of %s: %v", r.name, what, from, err)
 }
 
-// serve passes the messages of other processes to push.
+// serve starts a peer server that delivers incoming messages to push.
 func (e *endpoint) serve(t *testing.T, push func(context.Context, *wire.PushRequest) error) {
 	r := pushHandler{t, e.Self.Node, push}
 	handlers := peer.Handlers{Calls: wireconnect.UnimplementedPeerHandler{}, Pushes: r, Refusals: r}
@@ -189,7 +189,7 @@ func (e *endpoint) serve(t *testing.T, push func(context.Context, *wire.PushRequ
 	})
 }
 
-// start starts a new process of a node.
+// start runs a new incarnation of the named node.
 func (g *group) start(name string) *groupNode {
 	g.t.Helper()
 	e := g.connect(name)
@@ -204,7 +204,7 @@ func (g *group) start(name string) *groupNode {
 	return n
 }
 
-// stop ends the process of a node. Then all others see the node with the given status.
+// stop shuts a node down and reports it to the others with the given status.
 func (g *group) stop(name string, status member.Status) {
 	n := g.nodes[name]
 	delete(g.nodes, name)
@@ -219,7 +219,7 @@ func (g *group) refresh() {
 	}
 }
 
-// awaitQuorum waits until all running nodes accept requests.
+// awaitQuorum waits until every running node accepts requests.
 func (g *group) awaitQuorum() {
 	g.t.Helper()
 	testkit.Await(g.t, "quorum", func() bool {
@@ -232,7 +232,7 @@ func (g *group) awaitQuorum() {
 	})
 }
 
-// withGroup runs three nodes, and calls f when all of them accept requests. stop ends the nodes.
+// withGroup starts three nodes and calls f once they all accept requests. The stop function shuts them down concurrently.
 func withGroup(t *testing.T, f func(t *testing.T, network *simnet.Network, nodes []*groupNode, stop func())) {
 	t.Helper()
 	inGroup(t, func(t *testing.T, g *group) {
@@ -255,8 +255,8 @@ func entry(plate string) lot.Request {
 	return lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(plate), Gate: 12}}}
 }
 
-// Each node in turn is cut off, again and again. It then refuses requests, while the others go on. After the heal, it
-// has everything that they have confirmed.
+// As each node in turn is cut off, it must refuse writes while the majority stays available. After the heal, it must
+// have every acknowledged write.
 func TestNodesAreCutOffInTurn(t *testing.T) {
 	withGroup(t, func(t *testing.T, network *simnet.Network, nodes []*groupNode, _ func()) {
 		for round := range 6 {
@@ -316,7 +316,7 @@ func TestNodesAreCutOffInTurn(t *testing.T) {
 	})
 }
 
-// Users send requests while all nodes end. Each request gets an answer, and no goroutine is left.
+// Shutting down the whole group under load must not leave a request hanging or leak a goroutine.
 func TestRequestsWhileGroupEnds(t *testing.T) {
 	for _, delay := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond} {
 		withGroup(t, func(t *testing.T, _ *simnet.Network, nodes []*groupNode, stop func()) {
@@ -331,7 +331,7 @@ func TestRequestsWhileGroupEnds(t *testing.T) {
 							_, err = n.Record(t.Context(), entry(fmt.Sprintf("%d-%d", i, count)))
 						}
 						if errors.Is(err, lot.Unreachable) || errors.Is(err, lot.Unknown) {
-							return // the node has ended
+							return // the node has shut down
 						}
 						if err != nil && !errors.Is(err, lot.Full) {
 							t.Errorf("%s answers %v", n.Self.Node, err)

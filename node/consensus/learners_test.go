@@ -9,12 +9,13 @@ import (
 	"parking/lot/raft"
 )
 
-// Each voter gets every repetition of a description. The learners share a few, and none of them is left out.
+// Every voter must get each periodic self-description. Learners get only a few per round between them, so they must
+// take fair turns.
 func TestLearnersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const learners, rounds = 4 * learnersPerInterval, 12
 		voters := []raft.ID{1, 2, 3, 4, 5}
-		n := newTransport(Config{}) // without an ID of its own, it sends nothing
+		n := newTransport(Config{}) // it has no ID, so it won't send anything
 		for id := range raft.ID(len(voters) + learners) {
 			n.nodes[fmt.Sprint(id)] = &peerNode{peer: raft.Peer{ID: id + 1}}
 		}

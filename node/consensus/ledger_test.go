@@ -19,8 +19,8 @@ import (
 	"parking/node/member"
 )
 
-// Each node in turn dies or leaves, and starts again as a new process, while vehicles come. The group goes on, and each new
-// process gets the whole lot. The nodes announce each new leader once.
+// The group must stay available as each node in turn dies or leaves and is restarted, and each new process must receive
+// the whole lot. Survivors must announce a new leader exactly once, and only if the old one went away.
 func TestNodesRestartAgainAndAgain(t *testing.T) {
 	inGroup(t, func(t *testing.T, g *group) {
 		all := []string{"gary", "harry", "larry"}
@@ -76,7 +76,7 @@ func TestNodesRestartAgainAndAgain(t *testing.T) {
 	})
 }
 
-// Users learn why a node changes nothing, and what they can do. As soon as the reason is gone, the node goes on.
+// A node that can't accept requests must tell the user why, and must recover once the cause is gone.
 func TestEachProblem(t *testing.T) {
 	inGroup(t, func(t *testing.T, g *group) {
 		larry := g.start("larry")
@@ -140,7 +140,7 @@ func TestEachProblem(t *testing.T) {
 	})
 }
 
-// A node lets vehicles through only those gates that it has claimed.
+// Only the node that holds a gate's latest claim may record vehicles through it.
 func TestVehiclesNeedClaimOfGate(t *testing.T) {
 	withGroup(t, func(t *testing.T, _ *simnet.Network, nodes []*groupNode, _ func()) {
 		pass := func(n *groupNode, g lot.GateID, plate string) error {
@@ -171,8 +171,7 @@ func TestVehiclesNeedClaimOfGate(t *testing.T) {
 	})
 }
 
-// A user loads a saved lot with more vehicles than one portion. A second load adds only the missing ones, and a cancelled
-// one stops.
+// Load must handle more vehicles than fit in one batch, skip those that are already in the lot, and stop when cancelled.
 func TestLoadManyVehicles(t *testing.T) {
 	withGroup(t, func(t *testing.T, _ *simnet.Network, nodes []*groupNode, _ func()) {
 		if _, err := nodes[0].Record(t.Context(), lot.Request{Settings: []lot.Setting{{Name: "spaces", Value: 10_000}}}); err != nil {
@@ -207,7 +206,8 @@ func TestLoadManyVehicles(t *testing.T) {
 	})
 }
 
-// Merge waits for the changes in a gate's answer, and gives up if they do not come. Reads are announced.
+// Merge must wait for the log to deliver the changes in a gate's receipt, and fail with lot.Unknown if they never come.
+// CatchUp must emit a Read event.
 func TestMergeWaitsForLog(t *testing.T) {
 	withGroup(t, func(t *testing.T, _ *simnet.Network, nodes []*groupNode, _ func()) {
 		for i := range 5 {
@@ -240,8 +240,8 @@ func TestMergeWaitsForLog(t *testing.T) {
 	})
 }
 
-// Two pairs of nodes do not know of each other, so they found two groups. When they meet, the younger lot dissolves if no user
-// has changed it. Otherwise its nodes refuse all requests, and say what to do.
+// Two pairs of nodes that can't see each other bootstrap separate lots. When they meet, the younger lot must dissolve
+// if no user has changed it. Otherwise its nodes must refuse requests and tell the user what to do.
 func TestTwoLots(t *testing.T) {
 	for _, isUsed := range []bool{false, true} {
 		inGroup(t, func(t *testing.T, g *group) {
@@ -311,7 +311,8 @@ func TestTwoLots(t *testing.T) {
 	}
 }
 
-// Nodes found no group while a member may run whose group they do not know, whether Serf lists it as alive or as failed.
+// A member that hasn't been heard from might already be in a group. Whether Serf lists it as alive or failed, the
+// others must not bootstrap until it is known to be dead.
 func TestNoGroupBesideUnheardMember(t *testing.T) {
 	for _, status := range []member.Status{member.Alive, member.Failed} {
 		inGroup(t, func(t *testing.T, g *group) {

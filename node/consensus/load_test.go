@@ -13,12 +13,12 @@ import (
 
 func TestLoadRepeatsUnansweredRequests(t *testing.T) {
 	type outcome struct {
-		refusal error // the group's answer
-		err     error // the reason why there is no answer
+		refusal error // the state machine's result
+		err     error // why the group didn't answer
 	}
 	present, full, lost := outcome{refusal: lot.Refuse(lot.Present, "present")}, outcome{refusal: lot.Refuse(lot.Full, "full")}, outcome{err: raft.ErrUnknown}
 	for name, c := range map[string]struct {
-		outcomes []outcome // by attempt
+		outcomes []outcome // one per attempt
 		isAdded  bool
 		want     error
 	}{

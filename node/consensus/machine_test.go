@@ -37,8 +37,7 @@ func TestEncodingOfRequest(t *testing.T) {
 	}
 }
 
-// The group has carried out a request of gary, and gary gets the change only in a snapshot. gary must not drop this
-// change as forged.
+// A node may learn of its own committed change only from a snapshot. It must not discard that change as forged.
 func TestSnapshotWithOwnChange(t *testing.T) {
 	a, b := newMachine(larry), newMachine(gary)
 	a.Apply(0, encodeRequest(gary, time.Now(), lot.Request{Settings: []lot.Setting{{Name: "gates", Value: 2}}}))
@@ -59,8 +58,8 @@ func TestDecodeRefusesInvalidRequest(t *testing.T) {
 	}
 }
 
-// A group that no user has changed may dissolve. So each change of a user counts, whatever stands beside it, but the
-// first settings and the claims of the nodes themselves do not.
+// A group that no user has changed may be dissolved, so a user's change must be recognized even when mixed in with
+// others. Initial settings and automatic claims must not count.
 func TestIsFromUser(t *testing.T) {
 	claim := func(reason string) lot.GateClaim {
 		return lot.GateClaim{Gate: 1, Claim: lot.Claim{Host: larry, Epoch: 1, Reason: reason}}
@@ -88,8 +87,8 @@ func TestIsFromUser(t *testing.T) {
 	}
 }
 
-// A replica that restores a snapshot continues like the one that made it, again and again. A snapshot that was encoded
-// late has the state of the time when it was taken. A malformed snapshot changes nothing.
+// A replica restored from a snapshot must behave exactly like the original from then on. A snapshot must capture the
+// state when it was taken, not when it was encoded, and a malformed one must change nothing.
 func TestSnapshotsKeepWholeState(t *testing.T) {
 	clock := time.UnixMilli(1_800_000_000_000)
 	a, b := newMachine(larry), newMachine(gary)
@@ -130,7 +129,7 @@ func TestSnapshotsKeepWholeState(t *testing.T) {
 	}
 }
 
-// BenchmarkApply measures the encoding of a request, and what each replica does with it.
+// BenchmarkApply measures encoding a request and applying it, on the proposer and on another replica.
 func BenchmarkApply(b *testing.B) {
 	for _, self := range []lot.Host{larry, gary} {
 		b.Run("request of larry at "+self.Node, func(b *testing.B) {
@@ -149,7 +148,8 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkSnapshot measures the copy of a large lot. Snapshot and Restore block the group, and encode does not.
+// BenchmarkSnapshot measures the three stages of copying a large lot. Snapshot and Restore block the group, but
+// encoding doesn't.
 func BenchmarkSnapshot(b *testing.B) {
 	for _, size := range []int{240_000, 1_000_000} {
 		m := stateMachine{replica.New(larry, crdt.DefaultLog, time.Now, new(event.Bus))}

@@ -9,7 +9,7 @@ import (
 	"parking/lot/raft"
 )
 
-// If a request gets no answer, the error names a link that is too slow.
+// When a request goes unanswered, the error must blame a link only if its round trip exceeds maxRoundTrip.
 func TestErrorNamesSlowLink(t *testing.T) {
 	l := &Ledger{Config: Config{Self: lot.Host{Node: "gary"}}, transport: newTransport(Config{}), loop: new(raft.Loop)}
 	const slow = "the link between gary and larry is too slow"
@@ -21,8 +21,8 @@ func TestErrorNamesSlowLink(t *testing.T) {
 	}
 }
 
-// A refusal counts the voters that the group needs, also the former ones during a change of the voters. If a majority
-// answers, it does not say that there are too few.
+// The explanation for a missing quorum must take both sets of voters into account during a joint configuration. It must
+// not claim that there are too few nodes when a majority is reachable.
 func TestRefusalCountsVoters(t *testing.T) {
 	l := &Ledger{Config: Config{Self: lot.Host{Node: "larry"}}, loop: new(raft.Loop)}
 	l.transport = newTransport(l.Config)

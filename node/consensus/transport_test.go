@@ -12,8 +12,8 @@ import (
 	"parking/node/event/news"
 )
 
-// A node describes itself to another one. When any field of the description changes, the other node passes all
-// descriptions on to the group, and otherwise none. This also holds for a node that does not count as alive yet.
+// A change to any field of a peer's self-description must be stored and produce an updated peer list, even if that peer
+// isn't listed as alive yet.
 func TestEachFieldOfDescription(t *testing.T) {
 	for _, isAlive := range []bool{true, false} {
 		n := newTransport(Config{})
@@ -35,7 +35,7 @@ func TestEachFieldOfDescription(t *testing.T) {
 			if isAlive {
 				want = append(want, gary)
 			}
-			for _, want := range [][]raft.Peer{want, nil} { // the same description a second time is no news
+			for _, want := range [][]raft.Peer{want, nil} { // repeating a description must report no change
 				changed, ended := n.storeDescription("gary", m.GetGroup().GetSender())
 				if !reflect.DeepEqual(changed, want) || stored() != gary || want != nil && !slices.Equal(ended, wantEnded) {
 					t.Errorf("alive: %v, %s: describe returns %+v and %v, want %+v and %v; the network has %+v", isAlive, what, changed, ended, want, wantEnded, stored())
@@ -57,7 +57,7 @@ func TestEachFieldOfDescription(t *testing.T) {
 			}
 			describe(field.Name)
 		}
-		for old := raft.ID(2); old < 5; old++ { // the process joins another group, several times
+		for old := raft.ID(2); old < 5; old++ { // the process takes a new ID each time it joins another group
 			gary.ID = old + 1
 			describe("another ID", old)
 		}
@@ -70,7 +70,7 @@ func TestEachFieldOfDescription(t *testing.T) {
 	}
 }
 
-// A description may arrive after the death of its sender. Only a member with a disk can come back.
+// A description can arrive after its sender has died, so it must revive the member only if that has a disk.
 func TestDescriptionOfEndedMember(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		n := newTransport(Config{})
@@ -83,7 +83,7 @@ func TestDescriptionOfEndedMember(t *testing.T) {
 	}
 }
 
-// A frame keeps each of its fields, whether it travels with others or is divided into parts.
+// Every field of a frame must survive encoding, whether the frame is batched with others or split into parts.
 func TestEachFieldOfFrame(t *testing.T) {
 	for _, hasServed := range []bool{false, true} {
 		f := frameOf(t, raftpb.MsgSnap, 3*snapshotPartSize)
@@ -99,7 +99,7 @@ func TestEachFieldOfFrame(t *testing.T) {
 	}
 }
 
-// If there are two lots, a node without a lot names a node that has the older one.
+// When there are several lots, a node without one must consistently name the same peer from the oldest.
 func TestKeeperHasOldestLot(t *testing.T) {
 	n := newTransport(Config{})
 	if got := n.peerInOtherGroup(); got != "" {
@@ -111,14 +111,14 @@ func TestKeeperHasOldestLot(t *testing.T) {
 	} {
 		n.nodes[name] = &peerNode{name: name, peer: p}
 	}
-	for range 20 { // the order of a map is random
+	for range 20 { // map iteration order is random
 		if got := n.peerInOtherGroup(); got != "harry" {
 			t.Fatalf("%q keeps the lot, want harry", got)
 		}
 	}
 }
 
-// The description of the group for the live page has each field of the member's status, with names instead of numbers.
+// The live page's view of the group must carry the fields of raft.Status, with IDs translated to node names.
 func TestEachFieldOfGroup(t *testing.T) {
 	l := &Ledger{transport: newTransport(Config{})}
 	for id, name := range []string{"curly", "gary", "harry", "larry", "moe"} {
