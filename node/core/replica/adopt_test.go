@@ -10,8 +10,8 @@ import (
 	"parking/node/event"
 )
 
-// A node starts alone, and then joins a cluster. It takes over the settings and the gate claims of the cluster, even if
-// its clock is ahead. It keeps what its user has set, and the claims to gates that only this node runs.
+// A node that started alone must adopt the cluster's settings and claims when it joins, even if its clock is ahead. It
+// must keep settings made by its user, and its claims to gates that nobody else runs.
 func TestNodeAdoptsCluster(t *testing.T) {
 	for _, ahead := range []time.Duration{-time.Hour, 0, time.Hour} {
 		now := func() time.Time { return time.Now().Add(ahead) }
@@ -31,7 +31,7 @@ func TestNodeAdoptsCluster(t *testing.T) {
 			return r
 		}
 		other := lot.Host{Node: "moe", Incarnation: 3}
-		for range 2 { // the second call must not change a setting that has a value
+		for range 2 { // the second round must not overwrite the settings
 			found(larry, 256, 7)
 			found(gary, 12, 50)
 		}
@@ -41,7 +41,7 @@ func TestNodeAdoptsCluster(t *testing.T) {
 		record(larry, claim(self, 1, 1, 10, 12, 256))
 		record(gary, claim(gary.self, 1, 1, 2))
 		record(gary, claim(other, 5, 10, 12))
-		record(larry, lot.Request{Settings: []lot.Setting{{Name: "spaces", Value: 8}}}) // by a user
+		record(larry, lot.Request{Settings: []lot.Setting{{Name: "spaces", Value: 8}}}) // not Initial, so it counts as the user's
 		var theirs []crdt.Mutation
 		gary.View(func(d *crdt.Document) { theirs, _ = d.Since(crdt.Version{}) })
 		if err := larry.Merge(theirs, Delivery{Way: event.Pull}); err != nil {
@@ -70,8 +70,7 @@ func TestNodeAdoptsCluster(t *testing.T) {
 	}
 }
 
-// An earlier claim, or one with the same epoch, changes nothing. An initial setting changes nothing once there is a
-// value.
+// A claim must be ignored unless its epoch is higher than the current one, and an initial setting must not overwrite a value.
 func TestOldClaimsAreIgnored(t *testing.T) {
 	l, _ := newTestLedger("larry")
 	for i, c := range []struct {

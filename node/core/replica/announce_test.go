@@ -18,14 +18,14 @@ func newTestLedger(name string) (*Store, *event.Bus) {
 	return New(host, crdt.DefaultLog, time.Now, bus), bus
 }
 
-// found records the settings of the cluster's first node.
+// found bootstraps a lot by recording its initial settings.
 func found(l *Store, gates, spaces int) {
 	_, _ = l.Record(context.Background(), lot.Request{Settings: []lot.Setting{
 		{Name: "gates", Value: gates, Initial: true}, {Name: "spaces", Value: spaces, Initial: true},
 	}})
 }
 
-// A node announces each change with all that the request has set. A node that receives the changes announces the same.
+// Applied events must carry the details of each change, and match between the node that made it and one that merged it.
 func TestEachFieldOfChangeIsAnnounced(t *testing.T) {
 	larry, larrys := newTestLedger("larry")
 	gary, garys := newTestLedger("gary")
@@ -44,7 +44,7 @@ func TestEachFieldOfChangeIsAnnounced(t *testing.T) {
 	self := lot.Host{Node: "larry", Incarnation: 1}
 	id := func(seq uint64) lot.ChangeID { return lot.ChangeID{Host: self, Seq: seq} }
 	var want []lot.Change
-	for round := range uint64(3) { // each round replaces what the round before it has written
+	for round := range uint64(3) { // each round supersedes the previous round's values
 		for i, r := range []lot.Request{
 			{Settings: []lot.Setting{{Name: "gates", Value: 12 + int(round)}, {Name: "spaces", Value: 50 + int(round)}}},
 			{Claims: []lot.GateClaim{{Gate: 11, Claim: lot.Claim{Host: self, Epoch: round + 1, Reason: "test"}}}},

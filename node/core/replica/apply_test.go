@@ -10,8 +10,7 @@ import (
 	"parking/node/event"
 )
 
-// A frozen node continues after another node has claimed its gate. Its vehicle carries the old epoch, so every replica
-// refuses it.
+// A node that was frozen while another claimed its gate resumes with a stale epoch. Apply must fence off its vehicles.
 func TestOldEpochChangesNothing(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 2}
 	l := New(gary, crdt.DefaultLog, time.Now, event.NewBus(gary))

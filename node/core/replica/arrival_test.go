@@ -13,8 +13,8 @@ import (
 	"parking/node/event"
 )
 
-// A message has new, known and forged changes. The ledger counts them, and says how they came. A message can have more
-// changes than the ledger merges in one step.
+// Merge must report how a message arrived and count its new, known and forged changes in a single Merged event, even if
+// it takes several steps to merge them.
 func TestMessagesAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, way := range []event.Way{event.Gossip, event.Fanout, event.Pull, event.Answer} {
@@ -67,7 +67,7 @@ func TestMessagesAreCounted(t *testing.T) {
 	})
 }
 
-// The event about a merged state counts the vehicles that have come and gone, and lists all changes of the replica.
+// The event for a merged state must count the vehicles added and removed, and list every change the replica has seen.
 func TestMergedStateIsAnnounced(t *testing.T) {
 	larry, bus := newTestLedger("larry")
 	var merges []event.Applied

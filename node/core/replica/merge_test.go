@@ -10,8 +10,8 @@ import (
 	"parking/node/event"
 )
 
-// A vehicle enters and leaves at gary. Then larry merges gary's whole state, which has no vehicle, but two changes that
-// are new to larry. So larry's digest changes, and the ledger must wake the callers that wait for these changes.
+// A state can advance the version without changing any vehicles, here because one entered and left again. Merging it
+// must still emit an event and wake anyone waiting for those changes.
 func TestMergeStateWithoutVehicles(t *testing.T) {
 	gary := crdt.New(crdt.NewReplica("gary", 1), 100)
 	gary.Enter(time.Now(), "ABC 1", 1)
@@ -40,7 +40,7 @@ func TestMergeStateWithoutVehicles(t *testing.T) {
 	}
 }
 
-// The event about a claim names the gate, because the live page shows it.
+// The event for a claim must include the gate, because the live page shows it.
 func TestStepNamesClaimedGate(t *testing.T) {
 	bus := new(event.Bus)
 	larry := New(lot.Host{Node: "larry", Incarnation: 1}, 100, time.Now, bus)

@@ -17,15 +17,15 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A lotModel is a simple lot with which the tests compare a ledger.
+// A lotModel is a reference implementation of the ledger's rules.
 type lotModel struct {
 	in            map[lot.Plate]bool
 	gates, spaces int
 	passed        map[lot.GateID]lot.Passed
 }
 
-// apply changes the model, or returns the index of the first impossible movement, and the reason. isStrict means that
-// the lot also refuses entries that a user reports, if it is full.
+// apply executes r atomically, or returns the index of the first refused movement and its code. A full lot always
+// refuses entries through a gate. If isStrict is set, it refuses tracked entries too.
 func (m *lotModel) apply(r lot.Request, isStrict bool) (refused int, code lot.Code) {
 	in, passed := maps.Clone(m.in), maps.Clone(m.passed)
 	for i, v := range r.Movements {
@@ -61,7 +61,7 @@ func (m *lotModel) apply(r lot.Request, isStrict bool) (refused int, code lot.Co
 	return 0, ""
 }
 
-// randomRequest returns a request with up to four movements, or with a new setting.
+// randomRequest returns a request with up to four movements or, occasionally, new settings.
 func randomRequest(random *rand.Rand) (r lot.Request) {
 	if random.IntN(20) == 0 {
 		r.Settings = []lot.Setting{{Name: "gates", Value: 10 + random.IntN(4)}, {Name: "spaces", Value: 4 + random.IntN(5)}}
@@ -77,9 +77,8 @@ func randomRequest(random *rand.Rand) (r lot.Request) {
 	return r
 }
 
-// A ledger answers random requests like a simple model. With a replicated log, each replica applies the requests of all
-// processes, gives the same answers, and has the same state. If the test fails, it prints the seed:
-// -sim.seed repeats the run.
+// Record and Apply must handle random requests exactly as the model does. With Apply, both replicas execute every
+// request and must return the same results and stay identical. To reproduce a failure, pass its seed to -sim.seed.
 func TestRequestsEqualModel(t *testing.T) {
 	for _, isLogged := range []bool{false, true} {
 		seed := testkit.SeedFrom(t, *simSeed)
@@ -115,7 +114,7 @@ func TestRequestsEqualModel(t *testing.T) {
 				if code == "" {
 					count := uint64(len(r.Movements) + len(r.Settings))
 					if r.Gate != 0 {
-						count *= 2 // the gate has also counted each vehicle
+						count *= 2 // each movement also updates the gate's counter
 					}
 					want.Host, want.First, want.Last = by.self, changes[by.self]+1, changes[by.self]+count
 				}
@@ -147,7 +146,8 @@ func TestRequestsEqualModel(t *testing.T) {
 	}
 }
 
-// Each request is announced once, with the node whose user sent it. A refusal has all fields.
+// A request for one vehicle must emit exactly one event, Applied or Refusal, that shows whose user sent it. A refused
+// batch must not emit a Refusal.
 func TestRequestsAreAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
 	found(l, 12, 1)
@@ -160,7 +160,7 @@ func TestRequestsAreAnnounced(t *testing.T) {
 	})
 	for round := range 2 {
 		for _, c := range []struct {
-			user string // the field For
+			user string // the request's For field
 			gate lot.GateID
 		}{{"", 0}, {"larry", 0}, {"gary", 0}, {"", 12}, {"larry", 12}, {"gary", 12}} {
 			names := map[bool][2]string{false: {"track_entry", "track_exit"}, true: {"gate enter", "gate exit"}}[c.gate != 0]
@@ -208,7 +208,7 @@ func TestRequestsAreAnnounced(t *testing.T) {
 	}
 }
 
-// An event about a vehicle says how many vehicles have no space, but only if the change has raised this number.
+// Applied.Over must give the number of vehicles over capacity, but only when a change increases it.
 func TestOverbookingIsAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
 	found(l, 12, 2)
@@ -227,8 +227,8 @@ func TestOverbookingIsAnnounced(t *testing.T) {
 	}
 }
 
-// A request waits until enough other nodes have confirmed its changes. If too few do, the answer is unknown, and the
-// changes stay.
+// Record must wait for the requested number of acks. If too few arrive in time, it must fail with lot.Unknown but keep
+// the changes.
 func TestRequestsWaitForAcks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newTestLedger("larry")
@@ -281,7 +281,7 @@ func TestRequestsWaitForAcks(t *testing.T) {
 	})
 }
 
-// Callers wait until the ledger has certain changes, again and again. They give up when their context ends.
+// WaitUntil must block until its condition holds, not just until the next change, and give up when its context is done.
 func TestCallersWaitForChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		larry, _ := newTestLedger("larry")
@@ -328,8 +328,8 @@ func TestCallersWaitForChanges(t *testing.T) {
 	})
 }
 
-// A replica that has lost its group begins again with an empty lot. Then it takes a copy of another replica, and both
-// apply the next requests in the same way, each time.
+// A replica that loses its Raft group is emptied and then rebuilt from a copy of another. From then on, both must apply
+// requests identically, down to their clocks.
 func TestReplicaBeginsAgain(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	gary, bus := newTestLedger("gary")
@@ -342,7 +342,7 @@ func TestReplicaBeginsAgain(t *testing.T) {
 	apply := func(step int, r lot.Request, replicas ...*Store) {
 		t.Helper()
 		for _, l := range replicas {
-			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // the clock of larry is far behind its stamps
+			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // the time is far behind the stamps
 				t.Fatal(err)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"parking/lot/wire"
 )
 
-// checkReplica compares the vehicles, registers and seen dots of a replica with the model.
+// checkReplica compares r's vehicles, registers and seen dots with the model.
 func (w *simWorld) checkReplica(r *simReplica) {
 	k, d := w.model, r.doc
 	taken, registers := 0, 0
@@ -44,7 +44,7 @@ func (w *simWorld) checkReplica(r *simReplica) {
 	}
 }
 
-// checkRegister compares the values of a register with the model, and reports whether there are any.
+// checkRegister compares a register's values with the model and reports whether it has any.
 func (w *simWorld) checkRegister(r *simReplica, key int32, name string) bool {
 	want, got := w.model.ranked(r.seen, key), r.doc.Siblings(name)
 	same := func(s crdt.Sibling, id int32) bool {
@@ -57,7 +57,7 @@ func (w *simWorld) checkRegister(r *simReplica, key int32, name string) bool {
 	return len(want) > 0
 }
 
-// checkJoinOrder checks that the digest does not depend on the order in which mutations arrive.
+// checkJoinOrder checks that replaying r's mutations in random order gives the same digest.
 func (w *simWorld) checkJoinOrder(r *simReplica) {
 	d := crdt.New(crdt.NewReplica("x", 1), 1)
 	for _, i := range w.rng.Perm(len(w.model.mutations)) {
@@ -70,8 +70,7 @@ func (w *simWorld) checkJoinOrder(r *simReplica) {
 	}
 }
 
-// checkSetting checks the value of a setting. The latest value from a user applies. If there is none, the
-// earliest value from a node's configuration applies.
+// checkSetting checks a setting's effective value: the latest one set by a user or, failing that, the earliest initial value.
 func (w *simWorld) checkSetting(r *simReplica, key string) {
 	want, isInitial := 0, true
 	for _, id := range w.model.ranked(r.seen, w.model.keyNumber(modelKey{true, key})) {

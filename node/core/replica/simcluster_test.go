@@ -9,8 +9,8 @@ import (
 	"parking/lot/crdt"
 )
 
-// updateView lets a replica see which nodes it can reach. The order of the members is random,
-// because it differs between nodes.
+// updateView refreshes r's view of which nodes are alive. The members are shuffled, since real nodes don't agree on
+// their order.
 func (w *simWorld) updateView(r *simReplica) {
 	r.view = r.view[:0:0]
 	for _, o := range w.replicas {
@@ -20,7 +20,7 @@ func (w *simWorld) updateView(r *simReplica) {
 	w.rng.Shuffle(len(r.view), func(i, j int) { r.view[i], r.view[j] = r.view[j], r.view[i] })
 }
 
-// partition blocks the network between random groups of replicas, sometimes in one direction only.
+// partition splits the replicas into random groups, sometimes blocking traffic in only one direction.
 func (w *simWorld) partition(r *simReplica) {
 	groups := 2 + w.rng.IntN(2)
 	of := make([]int, len(w.replicas))
@@ -42,8 +42,7 @@ func (w *simWorld) heal() {
 	}
 }
 
-// crash stops a replica, but never the last one that has joined the cluster. Mutations that only
-// this replica had are lost.
+// crash stops r, unless it is the last live replica to have joined. Mutations that only r had are lost.
 func (w *simWorld) crash(r *simReplica) {
 	up := 0
 	for _, o := range w.replicas {
@@ -59,7 +58,7 @@ func (w *simWorld) crash(r *simReplica) {
 	w.record(opCrash, r, 0)
 }
 
-// startAlone lets a replica write its initial settings, like a node that finds no cluster to join.
+// startAlone makes r bootstrap a lot, like a node that finds no cluster to join.
 func (w *simWorld) startAlone(r *simReplica) {
 	if setting(r.doc, keyGates) == 0 {
 		w.writeSetting(r, keyGates, 4, true)
@@ -68,8 +67,7 @@ func (w *simWorld) startAlone(r *simReplica) {
 	r.joined = true
 }
 
-// applyPlan makes a replica claim, start and stop gates as gates.Decide plans. It reports whether
-// anything changed.
+// applyPlan carries out the plan that gates.Decide makes for r, and reports whether anything changed.
 func (w *simWorld) applyPlan(r *simReplica) (changed bool) {
 	if !r.joined {
 		if !w.chance(100) {
@@ -93,8 +91,7 @@ func (w *simWorld) applyPlan(r *simReplica) (changed bool) {
 	return changed || len(plan.Claims) > 0
 }
 
-// move moves a random gate from one replica to another. The new owner first pulls
-// all changes of the old one.
+// move hands a random gate from r to another replica, which first pulls all of r's changes.
 func (w *simWorld) move(r, to *simReplica) {
 	if to == r || to.down || !r.joined || !to.joined || w.blocked[r.index][to.index] || w.blocked[to.index][r.index] {
 		return
@@ -112,7 +109,7 @@ func (w *simWorld) move(r, to *simReplica) {
 		m := setClaim(to.doc, to.now(), g, next)
 		to.runs[g] = true
 		id := w.addClaim(to, m)
-		if w.chance(800) { // the new owner's answer arrives
+		if w.chance(800) { // the reply usually gets back to the old owner
 			w.receive(r, id, opMove)
 		}
 	}
@@ -120,8 +117,7 @@ func (w *simWorld) move(r, to *simReplica) {
 	w.applyPlan(r)
 }
 
-// addClaim adds a claim to a gate. It checks that the epoch is one above the highest
-// epoch that the replica knew.
+// addClaim is like addMutation, but first checks that the claim is for r and has the next epoch.
 func (w *simWorld) addClaim(r *simReplica, m crdt.Mutation) int32 {
 	g, err := strconv.Atoi(m.Key[len(claimPrefix):])
 	if err != nil {
@@ -137,7 +133,7 @@ func (w *simWorld) addClaim(r *simReplica, m crdt.Mutation) int32 {
 
 func gatesOf(d *crdt.Document) int { return setting(d, keyGates) }
 
-// checkPlacementOrder checks that gates.Place gives the same result if the hosts are in another order.
+// checkPlacementOrder checks that gates.Place doesn't depend on the order of the hosts.
 func (w *simWorld) checkPlacementOrder(r *simReplica) {
 	total, alive := gatesOf(r.doc), gates.Live(r.view)
 	held := gates.Holders(readSite(r.doc), alive)

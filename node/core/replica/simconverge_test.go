@@ -2,8 +2,7 @@ package replica
 
 import "slices"
 
-// endEpisode heals the network, lets the replicas exchange all mutations, and checks
-// that all replicas are equal.
+// endEpisode heals the network and checks that the replicas converge and the gates settle.
 func (w *simWorld) endEpisode() {
 	for _, r := range w.replicas {
 		if !r.down {
@@ -53,7 +52,7 @@ func (w *simWorld) endEpisode() {
 	w.checkGates(up)
 }
 
-// pullUntilEqual lets the replicas pull from each other until all of them have the same digest.
+// pullUntilEqual runs anti-entropy until all the replicas in up have the same digest.
 func (w *simWorld) pullUntilEqual(up []*simReplica) {
 	for round := 0; ; round++ {
 		same := true

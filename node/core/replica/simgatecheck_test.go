@@ -19,7 +19,7 @@ func (w *simWorld) decodeClaim(m *crdt.Mutation) gates.Claim {
 	return gates.Claim{Host: gates.Host{Node: c.GetNode(), Incarnation: c.GetIncarnation()}, Epoch: c.GetEpoch()}
 }
 
-// claims returns the claims to a gate that the replica must have according to the model.
+// claims returns the claims to g that r should have, according to the model.
 func (w *simWorld) claims(r *simReplica, g lot.GateID) (out []gates.Claim) {
 	for _, id := range w.model.live(r.seen, w.model.keyNumber(modelKey{true, claimKey(g)}), nil) {
 		out = append(out, w.decodeClaim(&w.model.mutations[id].Mutation))
@@ -27,8 +27,7 @@ func (w *simWorld) claims(r *simReplica, g lot.GateID) (out []gates.Claim) {
 	return out
 }
 
-// winner returns the claim that decides which host runs a gate: the highest claim of a live
-// host, according to the model.
+// winner returns the highest claim to g from a host that r believes is alive, according to the model.
 func (w *simWorld) winner(r *simReplica, g lot.GateID) (best gates.Claim, ok bool) {
 	for _, c := range w.claims(r, g) {
 		alive := slices.ContainsFunc(r.view, func(m gates.Member) bool { return m.Alive && m.Host == c.Host })
@@ -41,8 +40,8 @@ func (w *simWorld) winner(r *simReplica, g lot.GateID) (best gates.Claim, ok boo
 	return best, ok
 }
 
-// checkGates checks that each gate runs on exactly one node, and that all nodes agree which one it is. It
-// also checks that all nodes would choose the same new hosts for the gates of a dead node.
+// checkGates checks that each gate runs on exactly one node, that all nodes agree which, and that they would agree on
+// the failover if a random node died.
 func (w *simWorld) checkGates(up []*simReplica) {
 	total := gatesOf(up[0].doc)
 	for g := lot.GateID(1); g <= maxSimGates; g++ {
@@ -93,9 +92,8 @@ func (w *simWorld) checkGates(up []*simReplica) {
 	}
 }
 
-// checkPlacement places the gates on the live hosts, and returns the result. It checks that each gate
-// without a host goes to one of the hosts with the fewest gates. After rebalancing, no host may have
-// two gates more than another.
+// checkPlacement returns the placement of the gates on alive. It checks that each orphan goes to a least loaded host,
+// and that Spread would balance the hosts to within one gate.
 func (w *simWorld) checkPlacement(r *simReplica, total int, alive []gates.Host) map[lot.GateID]gates.Host {
 	held := gates.Holders(readSite(r.doc), gates.Live(r.view))
 	place := gates.Place(total, alive, held)

@@ -8,18 +8,17 @@ import (
 	"parking/lot/crdt"
 )
 
-// simModel is a simple reference implementation of the CRDT. It lists the mutations of all replicas, and the
-// simulation keeps for each replica the set of mutations that the replica has seen. A value is live in a
-// replica that has seen its mutation, but no mutation that supersedes it.
+// simModel is a reference implementation of the CRDT. It holds every replica's mutations, so a replica's state is just the
+// seenSet of those it has received. A value is live if its mutation is in that set and nothing that supersedes it is.
 type simModel struct {
-	mutations  []modelMutation // the index of a mutation is its ID
+	mutations  []modelMutation // indexed by ID
 	ids        map[crdt.Replica][]int32
 	keyNumbers map[modelKey]int32
 	keys       []modelKey
 	values     [][]int32 // for each key, the IDs of the mutations that added a value
 }
 
-// modelKey is a plate or the key of a register.
+// modelKey identifies a plate or a register.
 type modelKey struct {
 	register bool
 	name     string
@@ -57,7 +56,6 @@ func (s *seenSet) union(o seenSet) {
 	}
 }
 
-// without returns the members of s that are not in o.
 func (s seenSet) without(o seenSet) seenSet {
 	out := slices.Clone(s)
 	for i := range min(len(s), len(o)) {
@@ -89,14 +87,14 @@ func (s seenSet) subsetOf(o seenSet) bool {
 
 func (s seenSet) equal(o seenSet) bool { return s.subsetOf(o) && o.subsetOf(s) }
 
-// newSimModel returns an empty model, which reuses the memory of an old one.
+// newSimModel returns an empty model that reuses old's memory.
 func newSimModel(old *simModel) *simModel {
 	return &simModel{
 		mutations: old.mutations[:0], ids: make(map[crdt.Replica][]int32), keyNumbers: make(map[modelKey]int32),
 	}
 }
 
-// key returns the number that the model uses for the plate or register of a mutation.
+// key returns the model's number for m's plate or register.
 func (k *simModel) key(m *crdt.Mutation) int32 {
 	if m.Kind == crdt.Register {
 		return k.keyNumber(modelKey{true, m.Key})
@@ -114,7 +112,6 @@ func (k *simModel) keyNumber(name modelKey) int32 {
 	return n
 }
 
-// id returns the ID of the mutation with the given dot.
 func (k *simModel) id(d crdt.Dot) (int32, bool) {
 	all := k.ids[d.Replica]
 	if d.Seq == 0 || d.Seq > uint64(len(all)) {
@@ -123,7 +120,7 @@ func (k *simModel) id(d crdt.Dot) (int32, bool) {
 	return all[d.Seq-1], true
 }
 
-// add records a new mutation, and returns its ID. The mutation supersedes the values with the IDs in live.
+// add records m as superseding the IDs in live, and returns its ID.
 func (k *simModel) add(m crdt.Mutation, key int32, live []int32) int32 {
 	id := int32(len(k.mutations))
 	k.mutations = append(k.mutations, modelMutation{Mutation: m, key: key})
@@ -137,7 +134,6 @@ func (k *simModel) add(m crdt.Mutation, key int32, live []int32) int32 {
 	return id
 }
 
-// isSuperseded reports whether a mutation in seen supersedes the mutation with this ID.
 func (k *simModel) isSuperseded(seen seenSet, id int32) bool {
 	for _, by := range k.mutations[id].supersededBy {
 		if seen.has(by) {

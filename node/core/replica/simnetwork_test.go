@@ -6,7 +6,7 @@ import (
 	"parking/lot/crdt"
 )
 
-// receive joins a mutation to the document of a replica, and compares the outcome with the model.
+// receive joins mutation id into r's document and checks the outcome against the model.
 func (w *simWorld) receive(r *simReplica, id int32, op simOp) {
 	w.join(r, id, w.model.mutations[id].Mutation, op)
 }
@@ -29,8 +29,8 @@ func (w *simWorld) join(r *simReplica, id int32, m crdt.Mutation, op simOp) {
 	w.record(op, r, id)
 }
 
-// deliver delivers a random packet, sometimes twice. If the receiver is down or the network is blocked, the
-// packet is lost or stays on the network.
+// deliver delivers a packet, sometimes leaving a duplicate in flight. If the receiver is down or cut off, the packet is
+// dropped or delayed.
 func (w *simWorld) deliver() {
 	i, ok := w.pickPacket()
 	if !ok {
@@ -58,7 +58,7 @@ func (w *simWorld) losePacket() {
 	}
 }
 
-// pickPacket chooses one of the packets on the network.
+// pickPacket chooses the next packet according to config.order.
 func (w *simWorld) pickPacket() (i int, ok bool) {
 	n := len(w.packets)
 	switch {
@@ -78,7 +78,7 @@ func (w *simWorld) removePacket(i int) {
 	w.packets = w.packets[:last]
 }
 
-// sendEvent encodes some of a replica's own mutations as one message, and delivers it to another replica.
+// sendEvent encodes a run of r's own mutations as one message and delivers it to a random replica.
 func (w *simWorld) sendEvent(r *simReplica) {
 	to := w.replicas[w.rng.IntN(len(w.replicas))]
 	own := w.model.ids[r.doc.Self()]
@@ -101,7 +101,7 @@ func (w *simWorld) sendEvent(r *simReplica) {
 	}
 }
 
-// checkDecoded checks that a decoded mutation equals the original one.
+// checkDecoded checks that m matches the model's mutation id. An exit may have lost its plate.
 func (w *simWorld) checkDecoded(m *crdt.Mutation, id int32) {
 	was := &w.model.mutations[id]
 	if m.Dot != was.Dot || m.Kind != was.Kind || m.Stamp != was.Stamp || m.Gate != was.Gate || m.Wall != was.Wall ||
@@ -111,7 +111,7 @@ func (w *simWorld) checkDecoded(m *crdt.Mutation, id int32) {
 	}
 }
 
-// forge sends a replica a mutation that claims to be the replica's own. The replica must refuse it.
+// forge checks that r rejects a mutation with one of its own dots that it never issued.
 func (w *simWorld) forge(r *simReplica) {
 	made := uint64(len(w.model.ids[r.doc.Self()]))
 	m := crdt.Mutation{

@@ -7,8 +7,7 @@ import (
 	"parking/lot/wire"
 )
 
-// simTransfer is an unfinished pull. The sender sends the missing mutations or a
-// whole state, in several parts.
+// A simTransfer is a pull in progress, which delivers either a delta or a full state in parts.
 type simTransfer struct {
 	to, from                 *simReplica
 	toRestarts, fromRestarts int
@@ -17,13 +16,13 @@ type simTransfer struct {
 	missing seenSet // mutations that have not arrived yet
 
 	state         *crdt.State
-	chunks        []*wire.StateChunk // all parts of the state; if nil, next encodes the state again for each part
+	chunks        []*wire.StateChunk // the encoded state; if nil, next re-encodes it for each part
 	seen          seenSet            // mutations in the state
 	stager        crdt.Stager
 	partsReceived int
 }
 
-// startTransfer lets one replica start to pull from another, unless both have the same mutations.
+// startTransfer begins a pull between two replicas, provided that they are connected and differ.
 func (w *simWorld) startTransfer(to, from *simReplica) {
 	if to == from || from.down || w.blocked[from.index][to.index] || w.blocked[to.index][from.index] || len(w.transfers) > 20 {
 		return
@@ -33,9 +32,8 @@ func (w *simWorld) startTransfer(to, from *simReplica) {
 	}
 }
 
-// newTransfer prepares a transfer of the mutations that only the sender has. If ownOnly is true,
-// the transfer includes only mutations that the sender has made itself. If the sender has
-// nothing to send, the result is nil.
+// newTransfer prepares to send what the receiver is missing, limited to the sender's own mutations if ownOnly is set.
+// It returns nil if the replicas are equal, or if the sender's log can't serve an ownOnly pull.
 func (w *simWorld) newTransfer(to, from *simReplica, ownOnly bool) *simTransfer {
 	same := to.seen.equal(from.seen)
 	if (to.doc.Digest() == from.doc.Digest()) != same {
@@ -97,12 +95,12 @@ func (w *simWorld) newTransfer(to, from *simReplica, ownOnly bool) *simTransfer 
 	return t
 }
 
-// continueTransfer delivers the next part of a transfer, or ends the transfer early.
+// continueTransfer delivers the next part of transfer i, or aborts it.
 func (w *simWorld) continueTransfer(i int, broken bool) {
 	t := w.transfers[i]
 	broken = broken || t.to.restarts != t.toRestarts || t.from.restarts != t.fromRestarts || t.to.down || t.from.down
 	if !broken && (w.blocked[t.from.index][t.to.index] || w.blocked[t.to.index][t.from.index]) {
-		if w.chance(900) { // the part arrives later
+		if w.chance(900) { // the transfer usually just stalls
 			return
 		}
 		broken = true
@@ -117,7 +115,7 @@ func (w *simWorld) continueTransfer(i int, broken bool) {
 	}
 }
 
-// receivePart delivers the next part of a transfer, and reports whether it was the last.
+// receivePart delivers t's next part and reports whether it was the last.
 func (w *simWorld) receivePart(t *simTransfer) (done bool) {
 	if t.state == nil {
 		return w.receiveDelta(t)
@@ -138,7 +136,7 @@ func (w *simWorld) receivePart(t *simTransfer) (done bool) {
 	return last
 }
 
-// next returns the next part of a state, and whether it is the last.
+// next returns the state's next chunk and reports whether it is the last.
 func (t *simTransfer) next() (c *wire.StateChunk, last bool) {
 	if t.chunks != nil {
 		return t.chunks[t.partsReceived], t.partsReceived == len(t.chunks)-1
@@ -156,7 +154,7 @@ func (t *simTransfer) next() (c *wire.StateChunk, last bool) {
 	return c, true
 }
 
-// joinState joins a state to the document of the receiver, after all parts have arrived.
+// joinState joins a fully staged state into the receiver's document.
 func (w *simWorld) joinState(t *simTransfer) {
 	s := t.stager.State()
 	if err := t.to.doc.CheckState(s); err != nil {
@@ -175,7 +173,7 @@ func (w *simWorld) joinState(t *simTransfer) {
 	}
 }
 
-// receiveDelta delivers the next group of mutations, and reports whether it was the last.
+// receiveDelta is receivePart for a transfer of deltas.
 func (w *simWorld) receiveDelta(t *simTransfer) (last bool) {
 	if t.partsReceived < len(t.deltas) {
 		ms, err := crdt.Decode(t.deltas[t.partsReceived])
@@ -203,8 +201,7 @@ func (w *simWorld) receiveDelta(t *simTransfer) (last bool) {
 	return true
 }
 
-// pullNow lets one replica pull all missing mutations from another. It returns false
-// if the transfer breaks off.
+// pullNow runs a whole pull in one go. It returns false if the transfer is interrupted.
 func (w *simWorld) pullNow(to, from *simReplica) bool {
 	t := w.newTransfer(to, from, false)
 	for t != nil && !w.receivePart(t) {

@@ -19,7 +19,7 @@ const (
 	opLose
 	opPull  // a transfer starts
 	opChunk // a part of a transfer arrives
-	opBreak // a transfer breaks off
+	opBreak // a transfer is aborted
 	opForge // a forged mutation arrives
 	opPlan
 	opMove
@@ -44,10 +44,9 @@ var simOpWeights = [simOpCount]uint32{
 	opPlan: 6, opMove: 3, opView: 6, opCut: 1, opHeal: 1, opCrash: 1, opRestart: 3, opClock: 1,
 }
 
-// maxSimGates is the highest number of gates in the simulation.
 const maxSimGates = 6
 
-// step performs a random step. If that step is impossible now, nothing happens.
+// step performs a random operation, chosen by weight, or does nothing if that one isn't currently possible.
 func (w *simWorld) step() {
 	x := w.rng.Uint32N(w.config.totalWeight)
 	op := simOp(0)
@@ -104,7 +103,6 @@ func (w *simWorld) step() {
 	}
 }
 
-// mutate lets a replica make a random mutation.
 func (w *simWorld) mutate(r *simReplica) {
 	switch x := w.rng.Uint32N(100); {
 	case x < 3:
@@ -144,7 +142,7 @@ func (w *simWorld) writeSetting(r *simReplica, key string, v int, isInitial bool
 	w.addMutation(r, setSetting(r.doc, r.now(), key, v, isInitial))
 }
 
-// addMutation checks a mutation that a replica has just made, and sends it to the other replicas.
+// addMutation checks r's new mutation, adds it to the model and sends it to the other replicas. It returns the mutation's ID.
 func (w *simWorld) addMutation(r *simReplica, m crdt.Mutation) int32 {
 	k := w.model
 	key := k.key(&m)
@@ -183,8 +181,8 @@ func (w *simWorld) addMutation(r *simReplica, m crdt.Mutation) int32 {
 	return id
 }
 
-// makeChain makes several mutations of one plate. Most of them come from a replica that has just received the
-// previous one. In the end, one replica receives all of them in reverse order.
+// makeChain builds a causal chain of mutations on one plate, usually hopping to another replica at each link, and then
+// delivers it to one replica in reverse.
 func (w *simWorld) makeChain(r *simReplica) {
 	p := w.plate()
 	var ids []int32

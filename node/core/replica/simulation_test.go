@@ -17,12 +17,11 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// simWorld simulates several replicas of the CRDT and the placement of gates, without real nodes and on one
-// goroutine. Replicas have short logs and wrong clocks, and they crash. The network loses, duplicates and
-// reorders packets, breaks off transfers, and is partitioned.
+// simWorld simulates CRDT replication and gate placement on one goroutine, without real nodes. Replicas have short logs and
+// skewed clocks, and can crash. The network loses, duplicates and reorders packets, aborts transfers and partitions.
 //
-// The simulation consists of episodes of a few thousand steps, each with new replicas. At the end of an
-// episode, all replicas must agree. The seed determines every step. A test checks this with a hash.
+// A run is a series of episodes, each with fresh replicas that must converge at its end. The seed determines every
+// step, which TestKernelSimulationReplays checks by hashing them.
 type simWorld struct {
 	rng     *rand.Rand
 	steps   uint64
@@ -34,7 +33,7 @@ type simWorld struct {
 	now       int64 // milliseconds since 1970
 	model     *simModel
 	replicas  []*simReplica
-	blocked   [][]bool // blocked[from][to]: packets in that direction are lost
+	blocked   [][]bool // blocked[from][to] cuts that direction
 	packets   []simPacket
 	transfers []*simTransfer
 	scratch   []int32
@@ -42,17 +41,17 @@ type simWorld struct {
 	opCounts [simOpCount]uint64
 }
 
-// episodeConfig has the random parameters of one episode.
+// episodeConfig holds an episode's randomly chosen parameters.
 type episodeConfig struct {
 	replicas, log, plates, steps int
-	exits                        int    // the percentage of exits among entries and exits
-	loss, dup, breaks            uint32 // in 1000: packets lost, packets duplicated, transfers broken off
-	order                        int    // the next packet to arrive: 0 any, 1 the latest, 2 one of the latest eight
+	exits                        int    // percentage of movements that are exits
+	loss, dup, breaks            uint32 // per mille: packets lost, packets duplicated, transfers aborted
+	order                        int    // which packet arrives next: 0 any, 1 the newest, 2 one of the newest eight
 	weights                      [simOpCount]uint32
 	totalWeight                  uint32
 }
 
-// simReplica is the replica of one node. According to the model, it has the mutations in seen.
+// A simReplica is one simulated node. Its doc must match the model for the mutations in seen.
 type simReplica struct {
 	index      int
 	self       lot.Host
@@ -60,21 +59,21 @@ type simReplica struct {
 	doc        *crdt.Document
 	seen       seenSet
 	restarts   int
-	lastStamp  crdt.Stamp // the stamp of the replica's latest mutation
+	lastStamp  crdt.Stamp // stamp of its latest mutation
 	skewMillis int64
 	down       bool
-	joined     bool // the replica has merged the changes of another one, or has started without others
+	joined     bool // has synced with the cluster or bootstrapped its own
 	view       []gates.Member
-	runs       []bool // runs[g]: gate g runs on this node
+	runs       []bool // indexed by gate
 }
 
-// simPacket is a mutation on its way from one replica to another.
+// simPacket is a mutation in flight.
 type simPacket struct {
 	from, to int32
 	id       int32
 }
 
-// simStep describes one step in the report about a failed simulation.
+// simStep is an entry in the trace that is printed on failure.
 type simStep struct {
 	op      simOp
 	replica int32
@@ -82,7 +81,7 @@ type simStep struct {
 	step    uint64
 }
 
-// errViolation marks a failed check of the simulation. Other panics come from the tested code.
+// errViolation distinguishes the panic of a failed check from a panic in the code under test.
 var errViolation = errors.New("kernel simulation")
 
 func (w *simWorld) fail(format string, args ...any) {
@@ -93,7 +92,7 @@ func newSimWorld(seed uint64) *simWorld {
 	return &simWorld{model: &simModel{}, rng: rand.New(rand.NewPCG(seed, 0x6b65726e656c))}
 }
 
-// simulate performs at least the given number of steps. It always completes the last episode.
+// simulate runs at least the given number of steps, since it always finishes the last episode.
 func (w *simWorld) simulate(steps uint64) (err error) {
 	defer func() {
 		switch p := recover(); e := p.(type) {
@@ -118,7 +117,7 @@ func (w *simWorld) simulate(steps uint64) (err error) {
 	return nil
 }
 
-// record counts a step, and adds it to the trace and to the hash of all steps.
+// record counts a step and adds it to the trace and the running hash.
 func (w *simWorld) record(op simOp, r *simReplica, detail int32) {
 	w.trace[w.steps%uint64(len(w.trace))] = simStep{op, int32(r.index), detail, w.steps}
 	w.steps++
@@ -132,7 +131,6 @@ func (w *simWorld) record(op simOp, r *simReplica, detail int32) {
 	w.hash = h
 }
 
-// recentSteps describes the latest steps.
 func (w *simWorld) recentSteps() string {
 	var b strings.Builder
 	for i := range uint64(len(w.trace)) {
@@ -148,7 +146,6 @@ func (w *simWorld) chance(perMille uint32) bool { return w.rng.Uint32N(1000) < p
 
 func oneOf[T any](w *simWorld, all ...T) T { return all[w.rng.IntN(len(all))] }
 
-// startEpisode creates new replicas with random parameters.
 func (w *simWorld) startEpisode() {
 	l := episodeConfig{
 		replicas: 3 + w.rng.IntN(5),
@@ -162,14 +159,14 @@ func (w *simWorld) startEpisode() {
 		order:    w.rng.IntN(3),
 		weights:  simOpWeights,
 	}
-	if l.plates == 2 { // few plates give long chains of mutations, which are slow to check
+	if l.plates == 2 { // few plates mean long histories, which are slow to check
 		l.steps /= 8
 	}
-	if w.chance(12) { // in a large lot, a transfer of the state has many parts
+	if w.chance(12) { // occasionally use a lot so large that its state takes many chunks
 		l.plates, l.steps, l.exits, l.log = len(simPlates), 25000, 5, 8
 		l.weights[opMutate] *= 4
 	}
-	for op := range l.weights { // some kinds of steps are frequent in one episode and rare in the next
+	for op := range l.weights { // vary the mix of operations between episodes
 		l.weights[op] *= oneOf[uint32](w, 1, 2, 2, 2, 6)
 		l.totalWeight += l.weights[op]
 	}
@@ -189,7 +186,7 @@ func (w *simWorld) startEpisode() {
 	w.startAlone(w.replicas[0])
 }
 
-// restart starts a new process of a replica, with an empty state.
+// restart gives r a new incarnation with an empty document.
 func (w *simWorld) restart(r *simReplica) {
 	name := string(rune('a'+r.index)) + "arry"
 	incarnation := w.rng.Uint64()
@@ -199,7 +196,6 @@ func (w *simWorld) restart(r *simReplica) {
 	r.doc = crdt.New(crdt.NewReplica(name, incarnation), w.config.log)
 }
 
-// Flags of the simulation.
 var (
 	simSeed  = flag.Uint64("sim.seed", 0, "seed of the kernel simulation (0: three fixed ones and one from testkit.Seed)")
 	simSteps = flag.Uint64("sim.steps", 0, "steps of the kernel simulation (0: a few seconds)")
@@ -224,7 +220,7 @@ func TestKernelSimulation(t *testing.T) {
 func simulateKernel(t *testing.T, seed, steps uint64) (hash uint64) {
 	t.Helper()
 	w := newSimWorld(seed)
-	defer debug.SetGCPercent(debug.SetGCPercent(3000)) // fewer garbage collections make the simulation faster
+	defer debug.SetGCPercent(debug.SetGCPercent(3000)) // fewer collections speed up the simulation
 	began := time.Now()
 	err := w.simulate(steps)
 	took := time.Since(began)
@@ -240,7 +236,7 @@ func simulateKernel(t *testing.T, seed, steps uint64) (hash uint64) {
 	return w.hash
 }
 
-// The same seed always gives the same steps, although Go iterates over maps in random order.
+// A seed must always produce the same run, despite Go's random map iteration order.
 func TestKernelSimulationReplays(t *testing.T) {
 	seed := testkit.SeedFrom(t, *simSeed)
 	const steps = 50_000

@@ -11,11 +11,12 @@ import (
 	"parking/node/event"
 )
 
-// Two replicas write the same setting concurrently. Each case lists both values, the older one first.
+// When a setting is written concurrently, a user's value must beat an initial one. Between users the later write wins,
+// and between initial values the earlier.
 func TestEffectiveSetting(t *testing.T) {
 	type write struct {
 		value     int
-		isInitial bool // the value comes from the configuration of a cluster's first node
+		isInitial bool // from a founding node's configuration, not from a user
 	}
 	for _, c := range []struct {
 		name           string
@@ -46,7 +47,8 @@ func TestEffectiveSetting(t *testing.T) {
 	}
 }
 
-// A vehicle passes gate 1, and both nodes know it. Then one vehicle passes the gate on each side of a partition.
+// Vehicles that pass the same gate on both sides of a partition must all be counted, and one that both sides knew of
+// beforehand only once.
 func TestGateCountsOfBothSidesAddUp(t *testing.T) {
 	larry := New(lot.Host{Node: "larry", Incarnation: 1}, 100, time.Now, new(event.Bus))
 	gary := New(lot.Host{Node: "gary", Incarnation: 2}, 100, time.Now, new(event.Bus))
@@ -71,8 +73,8 @@ func TestGateCountsOfBothSidesAddUp(t *testing.T) {
 	}
 }
 
-// Another version of parking may write values that this one does not understand. This node leaves them out, and uses
-// the other values.
+// Another version of parking may write values that this one doesn't understand. They must be ignored in favour of their
+// valid siblings.
 func TestUnknownValuesAreLeftOut(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	if _, err := larry.Record(t.Context(), lot.Request{
@@ -87,7 +89,7 @@ func TestUnknownValuesAreLeftOut(t *testing.T) {
 		marshal(&wire.Setting{Value: lot.MaxSpaces + 1}), marshal(&wire.Setting{Value: -1}),
 	} {
 		for _, key := range []string{claimKey(12), keySpaces, keyGates, "new/12", countPrefix + "x/1"} {
-			other := crdt.New(crdt.NewReplica("gary", uint64(i+1)), 1) // has not seen larry's values, so both stay
+			other := crdt.New(crdt.NewReplica("gary", uint64(i+1)), 1) // hasn't seen larry's values, so both survive
 			if err := larry.Merge([]crdt.Mutation{other.Set(time.Now(), key, value)}, Delivery{Way: event.Pull}); err != nil {
 				t.Fatal(err)
 			}
