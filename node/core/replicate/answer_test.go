@@ -14,7 +14,8 @@ import (
 	"parking/node/event"
 )
 
-// newAnswerer returns a replicator with so many vehicles. It is only good for answers to pulls.
+// newAnswerer returns a replicator with the given log capacity and number of vehicles. It isn't running, so it can only
+// answer pulls.
 func newAnswerer(log, vehicles int) *Replicator {
 	s := replica.New(lot.Host{Node: "larry", Incarnation: 1}, log, time.Now, new(event.Bus))
 	r := New(Config{Self: "larry", Log: slog.New(slog.DiscardHandler)}, s, new(event.Bus), &fakePeers{})
@@ -27,8 +28,8 @@ func newAnswerer(log, vehicles int) *Replicator {
 	return r
 }
 
-// pull applies the answer to a request to a document. The document must then have everything, unless the answer says
-// that it lacks a whole state. pull returns the number of messages in the answer.
+// pull sends req to r, applies the response to d and returns how many messages it took. Unless the response says that d
+// is too far behind, d must then match r.
 func pull(t *testing.T, r *Replicator, d *crdt.Document, req *wire.PullRequest) (messages int, isBehind bool) {
 	t.Helper()
 	digest := d.Digest()
@@ -65,8 +66,8 @@ func pull(t *testing.T, r *Replicator, d *crdt.Document, req *wire.PullRequest) 
 	return messages, isBehind
 }
 
-// A pull brings the caller up to date, whatever it asks for and however much it lacks. The second pull finds nothing
-// new. If a message cannot be sent, the answer ends at once with this error.
+// Every kind of pull must bring the caller up to date, or tell it that it needs a full state. A repeat must find
+// nothing new. If sending a message fails, Answer must stop immediately and return that error.
 func TestAnswersAreComplete(t *testing.T) {
 	for _, c := range []struct {
 		name          string

@@ -19,7 +19,8 @@ func (silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, r.Context().Err()
 }
 
-// Requests to pull from silent peers take all slots until they time out. Regular pulls go on meanwhile.
+// Requested pulls from unresponsive peers can occupy every slot until they time out. They must not starve periodic
+// anti-entropy.
 func TestRegularPullsPassStuckOnes(t *testing.T) {
 	inMesh(t, maxPulls+2, func(c *Config) { c.Interval = 20 * time.Millisecond }, func(t *testing.T, m *mesh) {
 		m.lose(func(way string) bool { return way == "gossip" })

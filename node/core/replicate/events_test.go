@@ -23,7 +23,7 @@ import (
 	"parking/node/event"
 )
 
-// A pullHandler lets a replicator answer the pulls of one caller.
+// A pullHandler serves one caller's pulls from a replicator.
 type pullHandler struct {
 	wireconnect.UnimplementedPeerHandler
 	replicator *Replicator
@@ -34,7 +34,7 @@ func (c pullHandler) Pull(_ context.Context, req *connect.Request[wire.PullReque
 	return c.replicator.Answer(c.caller, req.Msg, stream.Send)
 }
 
-// An eventLog lists the events of several replicators, without values that depend on time or size.
+// An eventLog records several replicators' events as strings, omitting times and exact sizes.
 type eventLog struct {
 	mu  sync.Mutex
 	all []string
@@ -46,7 +46,7 @@ func (l *eventLog) add(format string, args ...any) {
 	l.all = append(l.all, fmt.Sprintf(format, args...))
 }
 
-// drain returns the listed events and removes them from the log.
+// drain returns the events recorded since the last call.
 func (l *eventLog) drain() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,7 +73,8 @@ func (l *eventLog) listen(node string, bus *event.Bus) {
 	bus.Applied.Attach(func(e event.Applied) { l.add("%s applied %d by %v", node, len(e.Changes), e.Way) })
 }
 
-// Mutations travel by gossip, push or pull. The sender and the receiver each announce them once on their bus.
+// Each delivery must emit its events exactly once, with the right counts, whether it comes by gossip, push or pull and
+// whether it is new, known, forged or malformed.
 func TestDeltasAreAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var events eventLog
@@ -104,7 +105,7 @@ func TestDeltasAreAnnounced(t *testing.T) {
 			t.Helper()
 			synctest.Wait()
 			got := events.drain()
-			slices.Sort(got) // the order is random, because each replicator has its own goroutines
+			slices.Sort(got) // the replicators' goroutines emit in no fixed order
 			slices.Sort(want)
 			if !slices.Equal(got, want) {
 				t.Errorf("%s:\ngot  %q\nwant %q", what, got, want)

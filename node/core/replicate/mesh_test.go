@@ -24,18 +24,18 @@ import (
 	"parking/node/event"
 )
 
-// errLost is the error of a push or a call that a mesh loses.
+// errLost is returned for a push or call that the mesh drops.
 var errLost = errors.New("lost")
 
-// A mesh connects several replicators without a network. It can lose what they send.
+// A mesh connects several replicators in memory, optionally dropping their messages.
 type mesh struct {
 	nodes []*meshNode
 
 	mu     sync.Mutex
-	isLost func(way string) bool // nil if the mesh loses nothing
+	isLost func(way string) bool // if nil, nothing is dropped
 }
 
-// lose makes the mesh lose the messages for which isLost returns true. The ways are "gossip", "push" and "pull".
+// lose makes the mesh drop a message whenever isLost returns true. Its argument is "gossip", "push" or "pull".
 func (m *mesh) lose(isLost func(way string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,20 +48,20 @@ func (m *mesh) loses(way string) bool {
 	return m.isLost != nil && m.isLost(way)
 }
 
-// A meshNode is one replicator, with its connections to the others.
+// A meshNode is a replicator in a mesh. It also provides that replicator's peers and gossip.
 type meshNode struct {
 	*Replicator
 	mesh    *mesh
 	name    string
 	events  chan []byte
-	sent    atomic.Int32 // the number of gossip events
-	depth   atomic.Int32 // the number of events that seem to wait for gossip
-	news    atomic.Int32 // the number of pulls that have brought something
+	sent    atomic.Int32 // number of gossip events broadcast
+	depth   atomic.Int32 // what QueueDepth reports
+	news    atomic.Int32 // number of pulls that found something new
 	hasLeft atomic.Bool
 	stop    func()
 
 	mu      sync.Mutex
-	clients map[string]wireconnect.PeerClient // by the name of the other node
+	clients map[string]wireconnect.PeerClient // by peer name
 }
 
 func (n *meshNode) Names() (names []string) {
@@ -95,7 +95,7 @@ func (n *meshNode) Client(name string) (wireconnect.PeerClient, bool) {
 	return n.clients[name], true
 }
 
-// A meshTransport carries calls from one node to another, or loses them.
+// A meshTransport carries RPCs between two nodes, dropping them when the mesh loses "pull".
 type meshTransport struct {
 	*mesh
 	inMemory
@@ -148,7 +148,7 @@ func (n *meshNode) Broadcast(payload []byte) error {
 		if o == n || !n.mesh.loses("gossip") {
 			select {
 			case o.events <- payload:
-			default: // the queue is full, and gossip may lose events
+			default: // like real gossip, drop the event if the queue is full
 			}
 		}
 	}
@@ -158,10 +158,10 @@ func (n *meshNode) Broadcast(payload []byte) error {
 func (n *meshNode) Events() <-chan []byte { return n.events }
 func (n *meshNode) QueueDepth() int       { return int(n.depth.Load()) }
 
-// meshLog is the number of recent changes that each replica in a mesh keeps.
+// meshLog is the log capacity of each replica in a mesh.
 const meshLog = 10_000
 
-// inMesh runs replicators in virtual time. It calls configure before each of them starts.
+// inMesh runs f with count replicators in virtual time. It calls configure on each one's Config first.
 func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.T, m *mesh)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -189,7 +189,7 @@ func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.
 			go func() { n.Run(ctx, n); close(ended) }()
 			n.stop = func() { cancel(); <-ended }
 		}
-		defer func() { // also after a fatal error, because the test ends only with its goroutines
+		defer func() { // deferred, because synctest waits for all goroutines even after t.Fatal
 			for _, n := range m.nodes {
 				n.stop()
 			}
@@ -199,7 +199,7 @@ func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.
 	})
 }
 
-// enter records vehicles in one step.
+// enter records count vehicles in a single update, using plate as their prefix.
 func (n *meshNode) enter(plate string, count int) []crdt.Mutation {
 	return n.store.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for i := range count {
@@ -209,7 +209,7 @@ func (n *meshNode) enter(plate string, count int) []crdt.Mutation {
 	})
 }
 
-// isEqual reports whether all replicas are equal.
+// isEqual reports whether the replicas have converged.
 func (m *mesh) isEqual() bool {
 	return !slices.ContainsFunc(m.nodes, func(n *meshNode) bool { return n.store.Digest() != m.nodes[0].store.Digest() })
 }

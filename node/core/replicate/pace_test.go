@@ -18,7 +18,7 @@ import (
 	"parking/node/event"
 )
 
-// onlyPeer connects a replicator to its only peer without a network.
+// onlyPeer connects a replicator to a single peer in memory.
 type onlyPeer struct {
 	self   string
 	name   string
@@ -38,8 +38,8 @@ func (p *onlyPeer) Carry(m *wire.PushRequest, _ time.Duration) error {
 
 func (p *onlyPeer) Close() {}
 
-// Under load, gossip is late or lost. A writer that waits for another node must make that node pull. Otherwise the
-// writer waits until the node counts as frozen.
+// Under load, gossip is late or lost, so a writer that is waiting for a peer must prompt it to pull. Otherwise the
+// writer would stall until that peer counted as frozen.
 func TestPaceDoesNotDependOnGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

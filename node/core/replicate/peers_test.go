@@ -24,7 +24,6 @@ import (
 	"parking/node/event"
 )
 
-// fakePeers are the peers of a replicator under test.
 type fakePeers struct {
 	all  map[string]*fakePeer
 	gone atomic.Value // the name of a peer that has left, if any
@@ -47,12 +46,12 @@ type fakePeer struct {
 	wireconnect.PeerClient
 	mu      sync.Mutex
 	pushes  []*wire.PushRequest
-	delay   time.Duration                 // the time between a push and its acknowledgement
-	err     error                         // the result of each push
-	handle  func(*wire.PushRequest) error // returns the result of each push; nil if err does not change from push to push
+	delay   time.Duration                 // how long it takes to acknowledge a push
+	err     error                         // returned for each push
+	handle  func(*wire.PushRequest) error // if set, overrides err
 	digest  crdt.Digest
-	digests int // number of requests for the digest
-	pulls   int // number of requests for a pull
+	digests int // number of Digest calls
+	pulls   int // number of Pull calls
 	onPull  func(*wire.PullRequest)
 }
 
@@ -105,7 +104,7 @@ func (m *fakePeer) set(delay time.Duration, err error) {
 	m.delay, m.err = delay, err
 }
 
-// pushed returns the number of mutations in each push, or -1 for a push that made the node pull.
+// pushed returns the number of mutations in each push so far, or -1 for one that told the peer to pull.
 func (m *fakePeer) pushed(t *testing.T) (sizes []int) {
 	t.Helper()
 	m.mu.Lock()
@@ -124,7 +123,7 @@ func (m *fakePeer) pushed(t *testing.T) (sizes []int) {
 	return sizes
 }
 
-// fakeGossip counts broadcasts, and delivers only the events that the test sends.
+// fakeGossip counts and discards broadcasts. It delivers only what the test sends on events.
 type fakeGossip struct {
 	broadcast atomic.Int64
 	events    chan []byte
@@ -141,7 +140,7 @@ type testReplicator struct {
 	gossip *fakeGossip
 	t      *testing.T
 	plates int
-	stop   func() // ends Run, and waits until it has returned
+	stop   func() // cancels Run and waits for it to return
 }
 
 func withPeers(t *testing.T, others int, f func(*testReplicator)) {
@@ -171,7 +170,7 @@ func withPeers(t *testing.T, others int, f func(*testReplicator)) {
 	})
 }
 
-// write records n mutations in one step.
+// write records n mutations in a single update.
 func (d *testReplicator) write(n int) []crdt.Mutation {
 	return d.store.Update(func(doc *crdt.Document) (ms []crdt.Mutation) {
 		for range n {

@@ -15,13 +15,13 @@ import (
 	"parking/lot/wire"
 )
 
-// Up to ten nodes write again and again, while the mesh loses messages of some ways. After each round, all replicas
-// become equal. If nothing gets lost, this happens at once and without pulls.
+// Replicas must converge after each round of writes, whichever kinds of message are lost. If nothing is lost and the
+// writes are small, they must do so promptly and without pulling.
 func TestReplicasBecomeEqual(t *testing.T) {
 	for name, c := range map[string]struct {
 		isDirect bool
-		loses    map[string]int // in percent, by way
-		size     int            // how many mutations each node makes in a round
+		loses    map[string]int // loss rate in percent, by kind of message
+		size     int            // mutations per writer per round
 		within   time.Duration
 	}{
 		"direct pushes":       {true, nil, 3, 50 * time.Millisecond},
@@ -36,7 +36,7 @@ func TestReplicasBecomeEqual(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			nodes := 10
 			if c.size > 100 || c.loses["push"]+c.loses["gossip"] == 100 {
-				nodes = 4 // so that the test stays quick
+				nodes = 4 // keep the test fast
 			}
 			inMesh(t, nodes, func(cfg *Config) { cfg.Direct = c.isDirect }, func(t *testing.T, m *mesh) {
 				random := rand.New(rand.NewPCG(1, 1))
@@ -74,8 +74,8 @@ func TestReplicasBecomeEqual(t *testing.T) {
 	}
 }
 
-// Nodes leave one after the other, each with changes that no other node has. Each of them learns whether a node that
-// stays has everything. The last one has nobody to hand over to.
+// HandOver must succeed only once a remaining node has all the leaver's changes. It must fail if every message is lost,
+// and fail promptly on the last node.
 func TestHandOver(t *testing.T) {
 	inMesh(t, 4, func(cfg *Config) { cfg.Interval = time.Hour }, func(t *testing.T, m *mesh) {
 		for i, n := range m.nodes {
@@ -102,7 +102,7 @@ func TestHandOver(t *testing.T) {
 	})
 }
 
-// If all nodes leave at the same time, none of them waits for another one.
+// Nodes that all leave at once must not wait for each other in HandOver.
 func TestAllNodesLeave(t *testing.T) {
 	inMesh(t, 4, func(*Config) {}, func(t *testing.T, m *mesh) {
 		var all sync.WaitGroup
@@ -125,7 +125,8 @@ func TestAllNodesLeave(t *testing.T) {
 	})
 }
 
-// A fault loses the pushes of one node, and another one ends. Both the sender and the receiver learn of it.
+// DropsPushes must reject only the chosen sender's pushes, with an error, and a later push must be able to trigger a
+// catch-up. Catching up from a node that has left must fail.
 func TestDroppedPushes(t *testing.T) {
 	var dropped atomic.Value
 	configure := func(cfg *Config) {
@@ -167,8 +168,8 @@ func TestDroppedPushes(t *testing.T) {
 	})
 }
 
-// While too many events wait for gossip, a node sends only its version, and the others pull. As soon as the
-// queue is short, the node gossips its changes again.
+// While the gossip queue is over its limit, a node must announce only its version and let the others pull. Once the
+// queue is short, it must gossip its changes again.
 func TestGossipWithFullQueue(t *testing.T) {
 	inMesh(t, 3, func(cfg *Config) { cfg.Interval = 1000 * time.Hour }, func(t *testing.T, m *mesh) {
 		larry, moe := m.nodes[0], m.nodes[1]
@@ -191,7 +192,7 @@ func TestGossipWithFullQueue(t *testing.T) {
 				if larry.WaitingMutations() != 0 {
 					t.Errorf("round %d: %d mutations still wait", round, larry.WaitingMutations())
 				}
-				time.Sleep(time.Second) // until the node may send many bytes again
+				time.Sleep(time.Second) // let the byte budget refill
 			}
 		}
 	})

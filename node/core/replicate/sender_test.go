@@ -18,7 +18,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// While a node handles one push, further mutations gather in the next one. A slow node does not delay another node.
+// Mutations made while a push is in flight must be coalesced into the next one. A slow peer must not delay a fast one.
 func TestSendersGatherMutations(t *testing.T) {
 	withPeers(t, 2, func(d *testReplicator) {
 		d.peers.all["peer-01"].set(100*time.Millisecond, nil)
@@ -41,8 +41,8 @@ func TestSendersGatherMutations(t *testing.T) {
 	})
 }
 
-// A node must pull if too many mutations wait for it, or if a push failed. It therefore receives later mutations
-// without a gap.
+// If a peer's backlog overflows or a push fails, the sender must tell the peer to pull, so that later pushes don't
+// leave a gap.
 func TestSendersMakeNodesPullAfterALoss(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		only := d.peers.all["peer-00"]
@@ -62,18 +62,19 @@ func TestSendersMakeNodesPullAfterALoss(t *testing.T) {
 		time.Sleep(time.Second)
 		d.write(4)
 		time.Sleep(time.Second)
-		// The sender repeats a failed push once on a new connection, so the push of two mutations is listed twice.
+		// A failed push is retried once on a new connection, so the push of two mutations appears twice.
 		d.wantPushes("after a failure", "peer-00", 1, batchSize, batchSize, batchSize, batchSize, -1, 2, 2, -1, 4)
 	})
 }
 
-// A gapFinder is a node to which pushes and their answers get lost. It finds pushes that leave a gap.
+// A gapFinder is a lossy peer that fails the test if a push skips a sequence number. It can lose either the push or the
+// acknowledgement.
 type gapFinder struct {
 	t       *testing.T
 	random  *rand.Rand
 	isLossy bool
-	has     uint64 // the number of mutations that have arrived
-	pulls   int    // the number of pushes that made the node pull
+	has     uint64 // highest sequence number received
+	pulls   int    // number of pushes that told it to pull
 }
 
 func (g *gapFinder) handle(m *wire.PushRequest) error {
@@ -101,9 +102,9 @@ func (g *gapFinder) handle(m *wire.PushRequest) error {
 	return nil
 }
 
-// Pushes and their answers get lost again and again, and sometimes too many mutations wait. A node must never get a
-// mutation without the earlier ones, unless the same message makes it pull them. In the end it has all. To repeat a
-// run, set PARKING_TEST_SEED to the seed that the run printed.
+// Despite lost pushes, lost acknowledgements and overflowing backlogs, a peer must never receive a mutation before its
+// predecessors, unless the same message tells it to pull them. It must end up with everything. To reproduce a run, set
+// PARKING_TEST_SEED to the printed seed.
 func TestPushesLeaveNoGap(t *testing.T) {
 	seed := testkit.Seed(t)
 	withPeers(t, 2, func(d *testReplicator) {
@@ -150,8 +151,8 @@ func TestLargeClustersGossip(t *testing.T) {
 	}
 }
 
-// Confirm waits until the requested number of nodes has confirmed the write. An answer to an earlier push does not
-// count.
+// Confirm must wait until the requested number of peers have acknowledged the write. An acknowledgement of an earlier
+// push doesn't count.
 func TestConfirm(t *testing.T) {
 	withPeers(t, 3, func(d *testReplicator) {
 		d.peers.all["peer-00"].set(10*time.Millisecond, nil)
@@ -159,7 +160,7 @@ func TestConfirm(t *testing.T) {
 		d.peers.all["peer-02"].set(time.Hour, nil)
 		for _, c := range []struct {
 			n, have     int
-			least, most time.Duration // the expected limits for the duration of Confirm
+			least, most time.Duration // bounds on how long Confirm takes
 		}{
 			{1, 1, 10 * time.Millisecond, 20 * time.Millisecond}, {2, 2, 50 * time.Millisecond, 100 * time.Millisecond},
 			{3, 2, 500 * time.Millisecond, 500 * time.Millisecond}, {9, 2, 500 * time.Millisecond, 500 * time.Millisecond},
@@ -182,7 +183,7 @@ func TestConfirm(t *testing.T) {
 	})
 }
 
-// If both replicas are equal, a regular pull requests only the digest.
+// When the replicas are equal, anti-entropy must exchange only digests.
 func TestPullsOfEqualReplicas(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		only := d.peers.all["peer-00"]
@@ -198,8 +199,7 @@ func TestPullsOfEqualReplicas(t *testing.T) {
 	})
 }
 
-// A node that confirms a write thereby reports its progress, even in a cluster that gossips. Writers need not wait
-// for another report.
+// A confirmation must count as a progress report, even in a cluster that gossips, so that Pace doesn't wait for another.
 func TestConfirmReportsThePosition(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		d.cfg.Direct = false
@@ -214,12 +214,12 @@ func TestConfirmReportsThePosition(t *testing.T) {
 	})
 }
 
-// A writer waits for slow nodes that still report progress, but not for a frozen node.
+// Pace must wait for a lagging peer while it keeps reporting progress, but give up on one that has gone quiet or left.
 func TestPace(t *testing.T) {
 	withPeers(t, 2, func(d *testReplicator) {
 		d.cfg.Direct = false
 		for _, m := range d.peers.all {
-			m.set(time.Hour, nil) // otherwise acknowledgements would report the nodes' progress
+			m.set(time.Hour, nil) // so that acknowledgements don't report progress
 		}
 		paced := func() time.Duration {
 			begin := time.Now()
@@ -260,7 +260,7 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// Before Open, a replicator pulls neither regularly nor because of gossip.
+// Before Open, a replicator must not merge gossip or pull, whether periodically, on request or after an announcement.
 func TestNoPullsBeforeOpen(t *testing.T) {
 	withPeers(t, 3, func(d *testReplicator) {
 		d.opened.Store(false)
@@ -294,7 +294,7 @@ func TestNoPullsBeforeOpen(t *testing.T) {
 	})
 }
 
-// A sender pauses after a failure, even if new mutations arrive in the pause.
+// A sender must back off after a failed push, even if new mutations keep arriving.
 func TestSendersPauseAfterAFailure(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		only := d.peers.all["peer-00"]
@@ -310,12 +310,12 @@ func TestSendersPauseAfterAFailure(t *testing.T) {
 	})
 }
 
-// A replicator pulls from a few peers at once. Requests for the others wait, and none of them gets lost. Several
-// requests for one peer become a single pull, which gets everything that one of them asked for.
+// At most maxPulls pulls may run at once, and the other requests must queue rather than be dropped. Queued requests for
+// one peer must coalesce into a single pull with the widest scope.
 func TestPullsWaitForEachOther(t *testing.T) {
 	withPeers(t, 12, func(d *testReplicator) {
 		var mu sync.Mutex
-		running, most, pulls := 0, 0, make(map[string][]bool) // by peer: whether each pull asked only for own mutations
+		running, most, pulls := 0, 0, make(map[string][]bool) // each pull's Own flag, by peer
 		for name, m := range d.peers.all {
 			m.onPull = func(r *wire.PullRequest) {
 				mu.Lock()
@@ -342,7 +342,7 @@ func TestPullsWaitForEachOther(t *testing.T) {
 				d.t.Errorf("round %d: the replicator pulls from %d peers, %d at once at most, and %d pulls still run", round, len(pulls), most, running)
 			}
 			for name, own := range pulls {
-				isFirst := name < "peer-04" // only these pulls begin before the later requests
+				isFirst := name < "peer-04" // only these pulls start before the later requests arrive
 				if isFirst && !slices.Equal(own, []bool{true, false}) || !isFirst && !slices.Equal(own, []bool{false}) {
 					d.t.Errorf("round %d: the pulls from %s ask only for its own mutations: %v", round, name, own)
 				}
@@ -354,7 +354,7 @@ func TestPullsWaitForEachOther(t *testing.T) {
 	})
 }
 
-// Run returns only after the pulls and the pushes have ended.
+// Run must not return while a pull or push is still in flight.
 func TestRunWaitsForItsWork(t *testing.T) {
 	withPeers(t, 4, func(d *testReplicator) {
 		var running atomic.Int32
@@ -383,7 +383,7 @@ func TestRunWaitsForItsWork(t *testing.T) {
 	})
 }
 
-// A replicator repeats a failed pull at the next interval, not at once.
+// A failed pull must be retried at the next interval, not immediately.
 func TestPullsPauseAfterAFailure(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		only := d.peers.all["peer-00"] // its digest differs, and pulls from it fail
