@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// offline returns a shell command whose go tool uses only the module cache.
+// offline returns a shell command in which the go tool can use only the module cache.
 func offline(dir, script string) *exec.Cmd {
 	c := exec.Command("sh", "-ec", script)
 	c.Dir = dir
@@ -19,8 +19,8 @@ func offline(dir, script string) *exec.Cmd {
 	return c
 }
 
-// The manual's steps for a Go program work in an empty directory, and so do the examples and "go doc" commands that it
-// leads to.
+// The manual's steps for writing a Go program must work in an empty directory, as must the "go doc" commands and
+// examples it refers to.
 func TestGoProgramInManual(t *testing.T) {
 	testkit.NeedsLong(t, "it compiles the node in a module of its own")
 	t.Parallel()
@@ -62,7 +62,7 @@ func TestGoProgramInManual(t *testing.T) {
 		t.Errorf(`found the "go doc" commands %q, want at least three`, lookups)
 	}
 	for _, command := range lookups {
-		run(`GOROOT="$(go env GOROOT)" ` + command) // otherwise it lists every indirect module, which needs the network
+		run(`GOROOT="$(go env GOROOT)" ` + command) // without GOROOT, it lists every indirect module, which needs the network
 	}
 
 	for _, path := range glob(t, repoRoot, "node/example*_test.go") {
@@ -71,7 +71,7 @@ func TestGoProgramInManual(t *testing.T) {
 	run("go vet .")
 }
 
-// dirBesideClone returns an empty directory from which ../parking leads to the repository.
+// dirBesideClone returns an empty directory in which ../parking is the repository.
 func dirBesideClone(t *testing.T) string {
 	t.Helper()
 	clone, err := filepath.Abs(repoRoot)

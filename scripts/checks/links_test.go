@@ -13,7 +13,6 @@ import (
 
 const repoRoot = "../.."
 
-// readRepoFile returns the text of a file. The path starts at the root of the repository.
 func readRepoFile(t *testing.T, path string) string {
 	t.Helper()
 	return readFile(t, repoRoot, path)
@@ -28,8 +27,8 @@ func readFile(t *testing.T, root, path string) string {
 	return string(b)
 }
 
-// glob returns the matching paths, relative to root. Every pattern must match something, so that moving a folder can't
-// silently exempt it from a check.
+// glob returns the matching paths, relative to root. Every pattern must match something, so that moving a directory
+// can't silently exempt it from a check.
 func glob(t *testing.T, root string, patterns ...string) (paths []string) {
 	t.Helper()
 	for _, pattern := range patterns {
@@ -42,8 +41,8 @@ func glob(t *testing.T, root string, patterns ...string) (paths []string) {
 	return paths
 }
 
-// textWithoutCode returns the text of a Markdown page without its code blocks. A block between four backticks can
-// contain one between three.
+// textWithoutCode returns a Markdown page without its fenced code blocks. A four-backtick block may contain a
+// three-backtick one.
 func textWithoutCode(t *testing.T, root, path string) string {
 	t.Helper()
 	return regexp.MustCompile("(?ms)^ *````.*?^ *````$|^ *```.*?^ *```$").ReplaceAllString(readFile(t, root, path), "")
@@ -64,13 +63,14 @@ func anchors(t *testing.T, root, path string) (all []string) {
 	return all
 }
 
-// Every link in the documentation leads to an existing file and heading. TestTour checks the links to lines of code.
+// Every relative link in the documentation must point to an existing file and heading. TestTour checks links to lines
+// of code.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	checkLinks(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
 }
 
-// checkLinks checks the links in all pages below root that match one of the patterns, and returns these pages.
+// checkLinks checks the relative links in the pages under root that match a pattern, and returns those pages.
 func checkLinks(t *testing.T, root string, patterns ...string) []string {
 	t.Helper()
 	link := regexp.MustCompile(`\]\(([^()\s]+)\)`)

@@ -14,7 +14,7 @@ import (
 // patchHeader matches the header of a planted bug, as described in scripts/mutants/README.md.
 var patchHeader = regexp.MustCompile(`^name: ([a-z-]+)\nwhat: [A-Z].*\.\ntests: ([a-z/]+)( \S+)?\n(found by: .+\n)?\n--- a/`)
 
-// Every patch in scripts/mutants has a valid header and still applies to the source.
+// Every patch in scripts/mutants must have a valid header and still apply to the source.
 func TestMutantsApply(t *testing.T) {
 	testkit.NeedsProgram(t, "git", "--version")
 	patches, err := fs.Glob(os.DirFS(repoRoot), "scripts/mutants/*.patch")

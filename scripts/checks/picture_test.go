@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The picture in docs/scripting.md shows the current text of the session "glance". This command draws it again:
+// The picture in docs/scripting.md must match the current text of the "glance" session. To regenerate it:
 //
 //	parking demo glance --verbose --record docs/glance.svg
 func TestPictureMatchesSession(t *testing.T) {
@@ -15,7 +15,7 @@ func TestPictureMatchesSession(t *testing.T) {
 	picture := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(readRepoFile(t, "docs/glance.svg"), ""))
 	for line := range strings.Lines(readRepoFile(t, "scripts/glance.park")) {
 		step := strings.TrimPrefix(strings.TrimRight(line, "\n"), "# ")
-		if step == "" || step[0] == ' ' { // the picture need not show expected answers
+		if step == "" || step[0] == ' ' { // indented lines are expected output, which the picture may omit
 			continue
 		}
 		var found bool

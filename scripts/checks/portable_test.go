@@ -16,7 +16,7 @@ import (
 var linuxOnly = regexp.MustCompile(`(?m)^[^#\n]*?(\b(nproc|readarray|mapfile|realpath|tac|unshare|apt-get|inherit_errexit|globstar|` +
 	`timeout \d|wait -n|(declare|local) -[An]|sed -i|stat -c|date -d|grep -P|cp --\w+)|/proc/|\$\{\w+(,,|\^\^|@Q)|&>>)`)
 
-// writeFiles writes executable files, given by their paths below a new directory, and returns that directory.
+// writeFiles writes executable files, keyed by relative path, to a temporary directory and returns it.
 func writeFiles(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -30,7 +30,7 @@ func writeFiles(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-// A script that uses what only Linux has says so on macOS, before it does anything else.
+// On macOS, a script that uses Linux-only features must say so and exit before doing anything else.
 func TestScriptsOnMacOS(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	bin := writeFiles(t, map[string]string{"uname": "#!/bin/sh\necho Darwin\n"})
@@ -46,7 +46,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 		}
 		refusing++
 		c := exec.Command("bash", filepath.Join(repoRoot, path))
-		c.Env = []string{"PATH=" + bin} // so a script that goes on finds no program to run
+		c.Env = []string{"PATH=" + bin} // a script that carries on finds nothing to run
 		if out, err := c.CombinedOutput(); err == nil || !regexp.MustCompile(`^`+path+` needs Linux.*\n$`).Match(out) {
 			t.Errorf("%s uses %s, and on macOS it prints %q, %v", path, use[1], out, err)
 		}
@@ -62,7 +62,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 	}
 }
 
-// scripts/licences finds the licence of Go wherever a package manager has put it.
+// scripts/licences must find Go's licence, which each package manager puts in a different place.
 func TestLicenceOfPackagedGo(t *testing.T) {
 	const fakeGo = `#!/bin/sh
 case "$1 $2" in

@@ -16,8 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// release declares the settings that .goreleaser.yaml may contain. The test fails for any other setting, because it
-// may be a typing error.
+// release lists the settings that .goreleaser.yaml may contain. Any other fails the test, as it may be a typo.
 type release struct {
 	Version     int
 	ProjectName string `yaml:"project_name"`
@@ -79,7 +78,8 @@ func TestReleases(t *testing.T) {
 	readRepoFile(t, b.Main+"/main.go")
 }
 
-// An archive begins with a command that needs no Go. It has every file that its pages link to, or tell users to run.
+// The release archive's README must open with a command that doesn't need Go. The archive must contain every file that
+// its pages link to or tell users to run.
 func TestArchive(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -110,7 +110,7 @@ func TestArchive(t *testing.T) {
 	for _, page := range checkLinks(t, root, "*.md", "docs/*.md", "docs/*/*.md") {
 		for _, path := range used.FindAllString(readFile(t, root, page), -1) {
 			if strings.Contains(path, "://") {
-				continue // on another site
+				continue // external URL
 			}
 			if _, picture, ok := strings.Cut(path, `="`); ok {
 				path = filepath.Join(filepath.Dir(page), picture)
@@ -122,8 +122,7 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// copyLicences runs scripts/licences with the additional environment variables, and returns the directory that the
-// script has written.
+// copyLicences runs scripts/licences with env added to its environment, and returns the output directory.
 func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	t.Helper()
 	testkit.NeedsProgram(t, "bash", "-c", ":")
@@ -136,7 +135,7 @@ func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	return dir, nil
 }
 
-// A release fails if a library has no licence file. The test replaces a library with a copy that lacks this file.
+// A release must fail if a dependency has no licence file.
 func TestLibraryWithoutLicence(t *testing.T) {
 	t.Parallel()
 	const library = "github.com/tidwall/match"

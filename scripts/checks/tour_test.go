@@ -21,10 +21,10 @@ const tourPage = "docs/development/architecture.md"
 // tourName matches a name in backticks, an optional link with a file, lines and title, and an optional arrow.
 var tourName = regexp.MustCompile("\\[?`([\\w.]+)`" + `(?:\]\(\.\./\.\./([\w/]+\.go)(#L\d+(?:-L\d+)?)?(?: "([^"]+)")?\))?(\s+→)?`)
 
-// The functions in the tour exist, its calls happen, and its links have the right line numbers. A link with line numbers
-// covers the whole function or, if it has a title, the statement that starts with the title.
+// The code tour in architecture.md must match the source: the functions it names, the calls between them and the line numbers
+// in its links. A link spans the whole function or, if it has a title, the statement that starts with that title.
 func TestTour(t *testing.T) {
-	if !*update { // the other tests read the page
+	if !*update { // -update rewrites a page that other tests read
 		t.Parallel()
 	}
 	page := readRepoFile(t, tourPage)
@@ -41,7 +41,7 @@ func TestTour(t *testing.T) {
 		if link != "" {
 			path = link
 		} else if caller == nil && !isCaller && (named[name] || !strings.Contains(name, ".")) {
-			continue // a mention of an earlier stop, or no function
+			continue // already visited, or not a function
 		}
 		f := findFunction(t, files, path, name)
 		if f == nil {
@@ -110,7 +110,7 @@ func linkedLines(files *token.FileSet, source string, f *ast.FuncDecl, title str
 	return ""
 }
 
-// findFunction returns the function with a name such as "Decide" or "Store.Merge" in a file, or nil.
+// findFunction returns the declaration of name, such as "Decide" or "Store.Merge", in the file at path, or nil.
 func findFunction(t *testing.T, files *token.FileSet, path, name string) *ast.FuncDecl {
 	t.Helper()
 	file, err := parser.ParseFile(files, filepath.Join(repoRoot, path), nil, parser.SkipObjectResolution)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// demo wraps each line of prose by itself, so a longer one would leave a word alone in a terminal of 80 columns.
+// Prose in a session must fit in 80 columns. "parking demo" wraps each line separately, so a longer one would leave a
+// word stranded.
 func TestProseFitsTerminal(t *testing.T) {
 	tooLong := regexp.MustCompile(`(?m)^# .{81,}`)
 	for _, file := range glob(t, repoRoot, "scripts/*.park") {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// An interactive zsh passes a trailing comment on as arguments. parking ignores them, but other programs don't.
+// Commands in the docs must have no trailing comment, because an interactive zsh passes it on as arguments. parking
+// ignores those, but other programs don't.
 func TestCommandsInDocsHaveNoComments(t *testing.T) {
 	commented := regexp.MustCompile(`(?m)^ {4,}(go|curl|kind|minikube|helm|docker|kubectl|\.ci/\S+|scripts/\S+) (.* )?# .*`)
 	for _, page := range glob(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "scripts/*/*.md", "scripts/tools/*/*.md", "cmd/*/*.md") {
