@@ -18,18 +18,18 @@ import (
 	"parking/node/lab/watch"
 )
 
-// A pageDemo is a demo with --ui, and a client of its live page.
+// A pageDemo is a demo run with --ui, plus an HTTP client that stands in for the browser.
 type pageDemo struct {
 	*demo
 	address string
 	browser http.Client
-	notes   *bufio.Scanner   // the lines of stderr
+	notes   *bufio.Scanner   // reads stderr
 	events  <-chan pageEvent // nil until the page is open
 }
 
 type pageEvent = watch.Event
 
-// startPageDemo starts parking demo with --ui and without input, and waits until it prints the address of the page.
+// startPageDemo starts "parking demo --ui" with empty stdin, and waits for it to print the page's URL.
 func startPageDemo(t *testing.T, args ...string) *pageDemo {
 	t.Helper()
 	return startPageDemoWith(t, nil, args...)
@@ -43,7 +43,7 @@ func startPageDemoWith(t *testing.T, stdin io.Reader, args ...string) *pageDemo 
 	return d
 }
 
-// start starts the command, and waits until it prints the address of its page.
+// start runs the command and waits for it to print the page's URL.
 func (d *pageDemo) start(t *testing.T) {
 	t.Helper()
 	stderr, out, err := os.Pipe()
@@ -60,7 +60,7 @@ func (d *pageDemo) start(t *testing.T) {
 	}
 }
 
-// awaitNote waits for a line of stderr that begins with the given text.
+// awaitNote returns the next line of stderr that starts with begin.
 func (d *pageDemo) awaitNote(t *testing.T, begin string) string {
 	t.Helper()
 	slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
@@ -74,7 +74,7 @@ func (d *pageDemo) awaitNote(t *testing.T, begin string) string {
 	return ""
 }
 
-// open opens the page as a browser does, and follows its events.
+// open fetches the page as a browser would, and streams its events to d.events.
 func (d *pageDemo) open(t *testing.T) {
 	t.Helper()
 	page, err := d.browser.Get(d.address)
@@ -105,7 +105,7 @@ func (d *pageDemo) open(t *testing.T) {
 	}()
 }
 
-// awaitLife waits until the page shows that a node has started, died or left.
+// awaitLife waits for a life event in which node takes one of the given turns, such as watch.TurnDied.
 func (d *pageDemo) awaitLife(t *testing.T, node string, turns ...string) {
 	t.Helper()
 	late := time.After(30 * time.Second)
@@ -124,7 +124,7 @@ func (d *pageDemo) awaitLife(t *testing.T, node string, turns ...string) {
 	}
 }
 
-// exec types a command at a node's prompt on the page, and checks how the answer begins.
+// exec runs line at node's prompt on the page, and checks that the answer starts with want.
 func (d *pageDemo) exec(t *testing.T, node, line, want string) {
 	t.Helper()
 	if got := d.post(t, "/command", map[string]any{"node": node, "line": line}); !strings.HasPrefix(got, want) {
@@ -132,7 +132,7 @@ func (d *pageDemo) exec(t *testing.T, node, line, want string) {
 	}
 }
 
-// post sends a JSON document to the page, and returns the answer.
+// post sends document to path as JSON, and returns the response's Answer field.
 func (d *pageDemo) post(t *testing.T, path string, document map[string]any) string {
 	t.Helper()
 	request, err := json.Marshal(document)
@@ -152,7 +152,6 @@ func (d *pageDemo) post(t *testing.T, path string, document map[string]any) stri
 	return got.Answer
 }
 
-// awaitSlide waits until the page shows a slide that satisfies a condition.
 func (d *pageDemo) awaitSlide(t *testing.T, what string, isWanted func(watch.Slide) bool) watch.Slide {
 	t.Helper()
 	late := time.After(30 * time.Second)
@@ -171,7 +170,7 @@ func (d *pageDemo) awaitSlide(t *testing.T, what string, isWanted func(watch.Sli
 	}
 }
 
-// Somebody plays a session on its page, and the terminal gets no key. A command fails, and the next steps follow.
+// A session must be playable from its page alone, with no input at the terminal, and must carry on past a failed step.
 func TestShowOnPage(t *testing.T) {
 	t.Parallel()
 	stdin, keyboard, err := os.Pipe()
@@ -190,7 +189,7 @@ larry> await members 1
 larry> spaces
 `))
 	d.open(t)
-	// After a failure, the session waits even before an await, so that the viewers can read why the step has failed.
+	// After a failure, the session pauses even before an "await", so that viewers can read the error.
 	for _, want := range []string{`track_entry A 1`, "await members 1", "spaces"} {
 		s := d.awaitSlide(t, "waits before "+want, func(s watch.Slide) bool { return s.Waits && s.Command == want })
 		hasFailed := want == "await members 1" || want == "spaces"
@@ -200,18 +199,19 @@ larry> spaces
 		d.post(t, "/next", map[string]any{"slide": s.Number})
 	}
 	d.awaitSlide(t, "shows the end", func(s watch.Slide) bool { return s.Outcome != "" && s.Failures == 1 })
-	keyboard.Close() // the prompt at the end gets no command
+	keyboard.Close() // EOF ends the final prompt
 	d.awaitExit(t, 1)
 }
 
-// The page of a demo shows the whole session. Then its users can stop and restart every node, and the page survives.
+// A demo's page must show the session from its start. Afterwards it must let users stop and restart nodes, and outlive
+// all of them.
 func TestPageOfDemo(t *testing.T) {
 	t.Parallel()
 	d := startPageDemo(t, "--pace", "0", sessionFile(t, `start larry gary harry
 gary> await vehicle "FROM PAGE" 25s
 kill larry
 `))
-	for range 3 { // requests without the key do not start the session
+	for range 3 { // unauthorized requests must not start the session
 		if reply, err := http.Get(strings.Split(d.address, "?")[0] + "/events"); err != nil || reply.StatusCode != http.StatusUnauthorized {
 			t.Fatal(reply, err)
 		} else {
@@ -233,7 +233,7 @@ kill larry
 	d.exec(t, "larry", "spaces", `larry is down; type "restart larry" to bring it back`)
 	d.exec(t, "gary", "restart gary", `gary can't restart itself; type "restart gary" at another node`)
 	d.exec(t, "harry", "pause gary", "ok ")
-	d.exec(t, "harry", "await members 1", "ok ") // gary still answers for a moment after the pause command
+	d.exec(t, "harry", "await members 1", "ok ") // gary keeps answering for a moment after "pause"
 	d.exec(t, "gary", "spaces", `gary is not responding; if it is paused, type "resume gary"`)
 	d.exec(t, "gary", "resume gary", "ok   gary is running again")
 	d.exec(t, "harry", "restart gary", "ok   gary starts again")
@@ -253,7 +253,8 @@ kill larry
 	d.wantLastPicture(t)
 }
 
-// wantLastPicture checks that the page gets no events about the nodes that end because the demo ends.
+// wantLastPicture checks that no remaining event shows a node dying or leaving: the demo's own shutdown must not spoil
+// the page's final picture.
 func (d *pageDemo) wantLastPicture(t *testing.T) {
 	t.Helper()
 	for e := range d.events {
@@ -263,7 +264,8 @@ func (d *pageDemo) wantLastPicture(t *testing.T) {
 	}
 }
 
-// parking compare --ui plays a session twice on the same page. The page of the first run must not show the second one.
+// "parking compare --ui" plays a session twice at the same URL. The first run's event stream must end rather than carry
+// on into the second.
 func TestComparisonOnPage(t *testing.T) {
 	t.Parallel()
 	d := &pageDemo{demo: newDemo(t, sessionFile(t, "start larry gary harry\nlarry> track_entry A 1\n"), "--ui")}
@@ -274,7 +276,7 @@ func TestComparisonOnPage(t *testing.T) {
 		d.awaitSlide(t, "names the ledger", func(s watch.Slide) bool { return s.Heading == "With --ledger "+ledger })
 		d.awaitSlide(t, "shows the end with "+ledger, func(s watch.Slide) bool { return s.Outcome != "" })
 		if ledger == "crdt" {
-			for range d.events { // ends with the first run
+			for range d.events { // the stream closes with the first run
 			}
 		}
 	}
@@ -290,13 +292,13 @@ func TestComparisonOnPage(t *testing.T) {
 
 func TestPageKeepsLastPicture(t *testing.T) {
 	t.Parallel()
-	d := startPageDemo(t, "--pace", "0", "--stay", sessionFile(t, "start larry gary\n")) // --stay ends at once, because stdin is empty
+	d := startPageDemo(t, "--pace", "0", "--stay", sessionFile(t, "start larry gary\n")) // with empty stdin, --stay exits right away
 	d.open(t)
 	d.awaitExit(t, 0)
 	d.wantLastPicture(t)
 }
 
-// Whenever Ctrl-C ends a demo with a page, no process and no file remains.
+// Ctrl-C at any stage of a demo with a page must leave nothing behind.
 func TestInterruptWithPage(t *testing.T) {
 	for name, await := range map[string]func(*testing.T, *pageDemo){
 		"before the page is open": func(*testing.T, *pageDemo) {},
@@ -321,8 +323,8 @@ func TestInterruptWithPage(t *testing.T) {
 	}
 }
 
-// With --stay, the prompt moves to another node when its node dies, and quit ends all nodes. With --step, the user
-// presses Enter for each step, and all later keys go to the prompt.
+// With --step, Enter advances the session, and later keys must reach the --stay prompt. That prompt must move to
+// another node when its own dies, and "quit" must end the demo.
 func TestPromptAfterSession(t *testing.T) {
 	t.Parallel()
 	d, keyboard, await := startInTerminal(t, "--stay", "--step", "--no-color", sessionFile(t, "start larry gary\nlarry> spaces\n"))
@@ -349,7 +351,7 @@ func TestPromptAfterSession(t *testing.T) {
 	}
 }
 
-// Without a terminal, the commands after the session come from standard input.
+// Without a terminal, --stay must read its commands from stdin.
 func TestCommandsAfterSession(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

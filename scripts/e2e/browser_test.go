@@ -28,10 +28,10 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// plainHost is a name for 127.0.0.1 that the browser doesn't treat as secure, so its pages get no service worker.
+// plainHost resolves to 127.0.0.1 in the browser but isn't a secure context, so its pages get no service worker.
 const plainHost = "classroom.test"
 
-// startBrowser starts Chromium without a window, and ends it with the test. It skips the test if Chromium is missing.
+// startBrowser runs headless Chromium until the test ends. It skips the test if Chromium is missing or won't start.
 func startBrowser(t testing.TB) context.Context {
 	t.Helper()
 	var path string
@@ -43,7 +43,7 @@ func startBrowser(t testing.TB) context.Context {
 	}
 	testkit.Needs(t, "Chromium (Debian: chromium)", err)
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(testkit.Patience),
-		// The browser can reach only 127.0.0.1, whatever the page or the browser itself asks for.
+		// Keep both the page and Chromium itself off the network: only 127.0.0.1 resolves.
 		chromedp.Flag("host-resolver-rules", "MAP "+plainHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // the sandbox refuses to run as root
@@ -56,16 +56,17 @@ func startBrowser(t testing.TB) context.Context {
 	return browser
 }
 
-// A tab is a browser window that shows a live page.
+// A tab is a browser tab showing a live page or the site. Tests drive it with press and do, and inspect it by passing
+// JavaScript to await and evaluate, usually through the observer in testdata/page.js. Errors fail the test.
 type tab struct {
 	t      testing.TB
 	ctx    context.Context
-	close  func() // a tab of the site runs its cluster until it is closed, or the test ends
-	server string // the name of the node that serves the page
+	close  func() // closes the tab early, stopping the site's cluster if it runs one
+	server string // name of the node that serves the page
 
 	mu       sync.Mutex
-	requests []string // the addresses that the page has asked for
-	errors   []string // what the console shows as an error
+	requests []string // URLs the page has requested
+	errors   []string // console errors and uncaught exceptions
 }
 
 // pageScript observes a live page. It runs before the page's own scripts.
@@ -73,8 +74,8 @@ type tab struct {
 //go:embed testdata/page.js
 var pageScript string
 
-// openTab opens the page of a node. The browser says that its user prefers reduced motion, so the page shows each event
-// at once.
+// openTab opens n's live page and waits for it to show the nodes. The tab prefers reduced motion, so events appear
+// without animation.
 func openTab(t testing.TB, browser context.Context, n *pageNode) *tab {
 	t.Helper()
 	p := openAddress(t, browser, n.Name, n.address)
@@ -82,6 +83,7 @@ func openTab(t testing.TB, browser context.Context, n *pageNode) *tab {
 	return p
 }
 
+// openAddress opens any URL in a new 1440 by 900 tab. server names the page in failure messages.
 func openAddress(t testing.TB, browser context.Context, server, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, server: server}
@@ -98,7 +100,7 @@ func openAddress(t testing.TB, browser context.Context, server, address string) 
 	return p
 }
 
-// call returns an action that sends a command of the DevTools protocol to the browser.
+// call wraps a DevTools protocol command as an action.
 func call[P, R any](command cdp.Command[P, R], params P) chromedp.Action[chromedp.Void] {
 	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, command, params)
@@ -106,7 +108,7 @@ func call[P, R any](command cdp.Command[P, R], params P) chromedp.Action[chromed
 	})
 }
 
-// setTheme makes the page use the dark or the light theme.
+// setTheme switches to the "dark" or "light" theme and waits for the page to apply it.
 func (p *tab) setTheme(theme string) {
 	p.t.Helper()
 	p.do(call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
@@ -115,14 +117,14 @@ func (p *tab) setTheme(theme string) {
 	p.await("the page uses the theme", fmt.Sprintf("matchMedia('(prefers-color-scheme: %s)').matches && parking.theme.background === getComputedStyle(document.documentElement).getPropertyValue('--bg').trim()", theme))
 }
 
-// listen records what the browser reports about the page.
+// listen records the page's requests and errors.
 func (p *tab) listen(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch e := event.(type) {
 	case *cdpnetwork.EventRequestWillBeSent:
 		p.requests = append(p.requests, e.Request.URL)
-	case *log.EventEntryAdded: // such as a breach of the content security policy
+	case *log.EventEntryAdded: // such as a Content Security Policy violation
 		if e.Entry.Level == log.EntryLevelError {
 			p.errors = append(p.errors, e.Entry.Text+" "+e.Entry.URL)
 		}
@@ -137,7 +139,7 @@ func (p *tab) listen(event any) {
 	}
 }
 
-// wantClean checks that the page has asked only its own server, and that the console shows no error.
+// wantClean fails the test if the page has made a cross-origin request or logged an error.
 func (p *tab) wantClean() {
 	p.t.Helper()
 	origin := evaluate[string](p, "location.origin")
@@ -157,7 +159,6 @@ func (p *tab) wantClean() {
 	}
 }
 
-// do runs actions in the tab.
 func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
 	if err := chromedp.Do(p.ctx, actions...); err != nil {
@@ -165,7 +166,7 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// evaluate returns the value of a JavaScript expression in the tab.
+// evaluate returns the value of a JavaScript expression, awaiting it if it is a promise.
 func evaluate[T any](p *tab, expression string) T {
 	p.t.Helper()
 	v, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
@@ -175,7 +176,8 @@ func evaluate[T any](p *tab, expression string) T {
 	return v
 }
 
-// await waits until a JavaScript expression is true.
+// await polls a JavaScript expression until it is truthy. After testkit.Patience it fails the test, printing the
+// description in what, the page's text and any console errors. Unlike evaluate, it doesn't await promises.
 func (p *tab) await(what, expression string) {
 	p.t.Helper()
 	var err error
@@ -192,14 +194,14 @@ func (p *tab) await(what, expression string) {
 		testkit.Patience, what, expression, err, text, strings.Join(p.errors, "\n"))
 }
 
-// press presses keys while the diagram has the focus.
+// press is like send, but focuses the diagram first.
 func (p *tab) press(keys ...string) {
 	p.t.Helper()
 	p.do(chromedp.Focus(chromedp.ID("diagram")))
 	p.send(keys...)
 }
 
-// send presses keys, or enters texts with more than one character. They go to the element that has the focus.
+// send types into the focused element. Each argument is a single key, or an ASCII string to insert as text.
 func (p *tab) send(keys ...string) {
 	p.t.Helper()
 	for _, k := range keys {
@@ -207,7 +209,8 @@ func (p *tab) send(keys ...string) {
 			p.do(call(input.InsertText, input.InsertTextParams{Text: k}))
 			continue
 		}
-		// The key events of kb.Encode enter the character even if the page has handled the key. A real key does not.
+		// kb.Encode's separate char event would insert the character even if the page handled the keydown. Fold it into
+		// the keydown, as a real keyboard does.
 		r, _ := utf8.DecodeRuneInString(k)
 		events := kb.Encode(r)
 		down, up := events[0], events[len(events)-1]
@@ -218,8 +221,7 @@ func (p *tab) send(keys ...string) {
 	}
 }
 
-// stepBackTo goes back in time with the arrow key until a JavaScript expression is true, and then returns to the
-// present.
+// stepBackTo fails the test unless expression was true at some earlier moment. It then returns to the live view.
 func (p *tab) stepBackTo(what, expression string) {
 	p.t.Helper()
 	if !p.stepBack(expression) {
@@ -228,8 +230,8 @@ func (p *tab) stepBackTo(what, expression string) {
 	p.press("l")
 }
 
-// stepBack goes back in time with the arrow key until a JavaScript expression is true. It returns false if the
-// expression is true at no earlier moment.
+// stepBack presses the left arrow key until a JavaScript expression is true. It returns false if it runs out of history
+// first.
 func (p *tab) stepBack(expression string) bool {
 	p.t.Helper()
 	for before := math.Inf(1); ; {
@@ -238,7 +240,7 @@ func (p *tab) stepBack(expression string) bool {
 			return true
 		}
 		position := evaluate[float64](p, "parking.position")
-		if position >= before { // this is the first moment that the page knows
+		if position >= before { // reached the start of the history
 			return false
 		}
 		before = position

@@ -19,11 +19,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// containerTimeout limits each wait for a container.
+// containerTimeout bounds each wait for a container.
 const containerTimeout = 60 * time.Second
 
-// needDocker skips the test with a reason if this machine cannot run containers. It returns the command that runs
-// Docker Compose.
+// needDocker skips the test unless this machine can run containers. It returns the command for Docker Compose.
 func needDocker(t *testing.T) (compose []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
@@ -44,18 +43,18 @@ func needDocker(t *testing.T) (compose []string) {
 	return []string{"docker-compose"}
 }
 
-// composition is the cluster that deploy/compose.yaml describes.
+// A composition is the three-container cluster in deploy/compose.yaml.
 type composition struct {
 	t          *testing.T
-	compose    []string // the command that runs Docker Compose
+	compose    []string // "docker compose" or "docker-compose"
 	env        []string
 	project    string
 	image      string
 	containers map[string]*container
 }
 
-// newComposition builds the image from the current source, but starts no container. When the test ends, it removes the
-// image and all containers.
+// newComposition builds the image from the current source without starting any containers. The image and containers are
+// removed when the test ends.
 func newComposition(t *testing.T) *composition {
 	t.Helper()
 	compose := needDocker(t)
@@ -94,7 +93,7 @@ func newComposition(t *testing.T) *composition {
 	return c
 }
 
-// forSubtest returns a copy of the composition that reports its errors to the subtest t.
+// forSubtest returns a copy of c that reports to t, with its containers map filled in.
 func (c *composition) forSubtest(t *testing.T) *composition {
 	part := *c
 	part.t, part.containers = t, make(map[string]*container)
@@ -104,18 +103,16 @@ func (c *composition) forSubtest(t *testing.T) *composition {
 	return &part
 }
 
-// shell returns a command that starts bash. In this shell, the command docker-compose works with any version of
-// Compose.
+// shell returns a bash command in which "docker-compose" works with any version of Compose.
 func (c *composition) shell() *exec.Cmd {
 	sh := exec.CommandContext(c.t.Context(), "bash")
-	if c.compose[0] == "docker" { // Compose is part of docker, so the shell needs a function with the old name
+	if c.compose[0] == "docker" { // Compose is a plugin here, so define the old name
 		sh.Args = append(sh.Args, "-c", `docker-compose() { docker compose "$@"; }; export -f docker-compose; exec bash`)
 	}
 	sh.Env = c.env
 	return sh
 }
 
-// command returns a Docker Compose command that uses deploy/compose.yaml.
 func (c *composition) command(ctx context.Context, args ...string) *exec.Cmd {
 	args = slices.Concat(c.compose[1:], []string{"--file", "deploy/compose.yaml"}, args)
 	cmd := exec.CommandContext(ctx, c.compose[0], args...)
@@ -123,7 +120,7 @@ func (c *composition) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// up starts the named services. Without names, it starts all services.
+// up starts the named services, or all of them if none is named.
 func (c *composition) up(names ...string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)
@@ -133,10 +130,10 @@ func (c *composition) up(names ...string) {
 	}
 }
 
-// network is the name of the Docker network of all containers.
+// network is the Docker network that the containers share.
 const network = "parking"
 
-// running returns a nodeView for each node whose container runs.
+// running returns views of the nodes whose containers are up.
 func (c *composition) running() (all []*nodeView) {
 	for _, name := range hostNames {
 		if k := c.containers[name]; k.inspect("{{.State.Running}}") == "true" {
@@ -146,7 +143,7 @@ func (c *composition) running() (all []*nodeView) {
 	return all
 }
 
-// awaitCluster waits until all running nodes report the same members, the same state and the same owner of each gate.
+// awaitCluster waits for the running nodes to agree on members, state and gate owners.
 func (c *composition) awaitCluster() {
 	c.t.Helper()
 	if all := c.running(); !testkit.Poll(containerTimeout, func() bool { return agree(all) }) {

@@ -10,15 +10,14 @@ import (
 	"time"
 )
 
-// consoleCommand is a shell command on a page of the documentation, with the answer that the page shows.
+// A consoleCommand is a shell command from the documentation, with the output shown there.
 type consoleCommand struct {
 	line     int
 	command  string
 	expected string
 }
 
-// consoleCommands returns all commands in the console blocks of a page. Each command follows a $,
-// and its answer follows on the next lines.
+// consoleCommands parses a page's console blocks, where "$ " starts a command and the lines below are its output.
 func consoleCommands(t *testing.T, page string) (all []consoleCommand) {
 	t.Helper()
 	inside := false
@@ -44,8 +43,8 @@ func consoleCommands(t *testing.T, page string) (all []consoleCommand) {
 	return all
 }
 
-// matches reports whether an answer equals the answer on the page, apart from white space. On the page, three dots
-// stand for any text within a line. A line with only three dots stands for any number of lines.
+// matches reports whether answer is the expected output, ignoring differences in whitespace. In the expected output,
+// "..." matches any text within a line or, on a line by itself, any number of lines.
 func (c consoleCommand) matches(answer string) bool {
 	want, gap := `^\s*`, ``
 	for line := range strings.Lines(c.expected) {
@@ -61,7 +60,7 @@ func (c consoleCommand) matches(answer string) bool {
 	return regexp.MustCompile(want + `\s*$`).MatchString(answer)
 }
 
-// runConsole runs the commands of a page in a shell. Each command must succeed and answer as the page shows.
+// runConsole runs a page's commands in shell. Each must succeed within patience and print what the page shows.
 func runConsole(t *testing.T, page string, shell *exec.Cmd, patience time.Duration) {
 	t.Helper()
 	in, err := shell.StdinPipe()

@@ -23,7 +23,6 @@ var idle = flag.Duration("containers.idle", 2*time.Second, "idle time before the
 // imageLimit is the maximum size of the image in bytes.
 const imageLimit = 40e6
 
-// resultTable is a table of measured times and sizes.
 type resultTable struct{ table.Writer }
 
 func (f resultTable) addTime(what string, d time.Duration) {
@@ -34,8 +33,8 @@ func (f resultTable) addSize(what string, bytes int) {
 	f.AppendRow(table.Row{what, strconv.FormatFloat(float64(bytes)/1e6, 'f', 1, 64) + " MB"})
 }
 
-// Each command on the page docs/containers.md works and prints the answer that the page shows. Afterwards the test
-// measures the size of the image and the speed of the cluster.
+// Every command in docs/containers.md must work and print what the page shows. Further subtests measure the cluster and
+// check that a volume preserves the lot.
 func TestContainers(t *testing.T) {
 	c := newComposition(t)
 	t.Run("page", func(t *testing.T) { runConsole(t, "docs/containers.md", c.shell(), containerTimeout) })
@@ -45,10 +44,10 @@ func TestContainers(t *testing.T) {
 	t.Run("volume", func(t *testing.T) { checkVolume(t, c.image) })
 }
 
-// checkVolume checks that the image's user can write to a new named volume, and that the next container finds the lot
-// there.
+// checkVolume checks that the image's non-root user can write to a new named volume, and that a replacement container
+// recovers the lot from it.
 func checkVolume(t *testing.T, image string) {
-	name := image + "-volume" // of the volume, and of the containers
+	name := image + "-volume" // names both the volume and the container
 	t.Cleanup(func() {
 		_ = exec.Command("docker", "rm", "--force", name).Run()
 		_ = exec.Command("docker", "volume", "rm", name).Run()
@@ -75,8 +74,8 @@ func checkVolume(t *testing.T, image string) {
 	}
 }
 
-// measure checks a cluster of three containers, and measures how fast it reacts to faults. The test kills one
-// container, disconnects and reconnects another one, and stops the third one.
+// measure kills, disconnects, readdresses and stops containers, checking that the cluster recovers each time. It logs
+// reaction times, image size and memory use.
 func (c *composition) measure() {
 	t, f := c.t, resultTable{table.NewWriter()}
 	larry, gary, harry := c.containers["larry"], c.containers["gary"], c.containers["harry"]
@@ -112,7 +111,7 @@ func (c *composition) measure() {
 			t.Errorf("%s has %s", k.name, got)
 		}
 	}
-	gary.mustRun("rebalance") // now each node runs a gate, which another node must take over when it ends
+	gary.mustRun("rebalance") // give every node a gate, so that there is one to fail over
 	c.awaitCluster()
 
 	t.Log("kill larry")
@@ -193,7 +192,7 @@ func (c *composition) measure() {
 			t.Errorf("larry has the old address of harry: %s", m.Addr)
 		}
 	}
-	larry.mustRun("rebalance") // now gary runs a gate, which another node must take over when gary leaves
+	larry.mustRun("rebalance") // give gary a gate to hand over when it stops
 	c.awaitCluster()
 
 	t.Log("wait without any commands")
@@ -240,8 +239,7 @@ func (c *composition) measure() {
 	t.Logf("figures:\n%s", f.Render())
 }
 
-// checkIsolation checks that the container has no files except the program and licences, and that the process has no
-// root privileges.
+// checkIsolation checks that the container holds only the binary and licences, and that its process is unprivileged.
 func (c *composition) checkIsolation(k *container) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)

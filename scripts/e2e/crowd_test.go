@@ -18,28 +18,29 @@ import (
 	"parking/repl/lab/session"
 )
 
-// A crowd has a user at each node. The same seed gives the same commands, but not at the same moments.
+// A crowd simulates a user at each node, typing random commands and injecting faults. The seed determines the random
+// choices, but not the timing.
 type crowd struct {
 	ledger        string
 	rand          *rand.Rand
 	typesAtPaused bool
 
 	nodes  session.Nodes
-	names  []string // of all nodes that have started
+	names  []string // every node started so far
 	flags  []string
 	paused []string
 
 	mu          sync.Mutex // guards log
 	log         strings.Builder
 	story       string
-	hasDiffered bool // the story has ended with other vehicles
+	hasDiffered bool // a replay ended with a different set of vehicles
 }
 
 var crowdNames = []string{"ann", "ben", "cay", "dan", "eve"}
 
 func (c *crowd) pick(all ...string) string { return all[c.rand.IntN(len(all))] }
 
-// firstLine returns the line that starts the nodes.
+// firstLine picks the cluster's size and flags, and returns its "start" step.
 func (c *crowd) firstLine() string {
 	c.names = slices.Clone(crowdNames[:[]int{2, 3, 3, 3, 4, 5}[c.rand.IntN(6)]])
 	c.flags = strings.Fields("--ledger " + c.ledger + c.pick("", " --spaces 3") + c.pick("", "", " --data data"))
@@ -54,7 +55,7 @@ func (c *crowd) note(text string) {
 	fmt.Fprintf(&c.log, "%s %s\n", time.Now().Format("04:05.000"), text)
 }
 
-// types types a line at the prompt of a node, which may refuse it.
+// types runs line at a node's prompt, logs the exchange and reports whether it succeeded.
 func (c *crowd) types(ctx context.Context, name, line string) bool {
 	c.note(name + "> " + line)
 	answer, err := c.ask(ctx, name, line, repl.Table)
@@ -72,15 +73,15 @@ func (c *crowd) ask(ctx context.Context, name, line string, format repl.Format) 
 	return answer.String(), err
 }
 
-// awake returns the nodes that run and are not paused.
+// awake returns the nodes that are up and not paused.
 func (c *crowd) awake() []string {
 	return slices.DeleteFunc(c.nodes.Running(), func(name string) bool { return slices.Contains(c.paused, name) })
 }
 
-// improvise lets the users type and disturb the cluster, and then asks for the story.
+// improvise runs a random mix of commands and disturbances, then saves the output of "story" in c.story.
 func (c *crowd) improvise(ctx context.Context) (err error) {
 	for range 8 + c.rand.IntN(12) {
-		// The users think for a while, but a quarter of their lines come from the clipboard.
+		// Think time. A quarter of the lines follow immediately, as if pasted.
 		wait.For(ctx, []time.Duration{time.Millisecond, 300 * time.Millisecond, time.Second, 3 * time.Second}[c.rand.IntN(4)])
 		if c.rand.IntN(5) < 2 {
 			if err := c.disturb(ctx); err != nil {
@@ -107,7 +108,7 @@ func (c *crowd) improvise(ctx context.Context) (err error) {
 	return err
 }
 
-// randomCommand returns a command that may change the lot. There are few plates, so that users often mean the same vehicle.
+// randomCommand returns a command that may change the lot. Using few plates makes conflicts likely.
 func (c *crowd) randomCommand() string {
 	plate, gate := c.pick("A", "B", "C", `"#1"`, `"D \"4\""`), 1+c.rand.IntN(4)
 	entry, enter := fmt.Sprintf("track_entry %s %d", plate, gate), fmt.Sprintf("gate %d enter %s", gate, plate)
@@ -115,7 +116,7 @@ func (c *crowd) randomCommand() string {
 	return c.pick(entry, entry, entry, enter, enter, "track_exit "+plate, fmt.Sprintf("gate %d exit %s", gate, plate), rare)
 }
 
-// disturb starts or ends a node or a fault.
+// disturb injects or heals a fault, or starts or stops nodes.
 func (c *crowd) disturb(ctx context.Context) error {
 	at, a, b := c.pick(c.awake()...), c.pick(c.names...), c.pick(c.names...)
 	link, keep := a+c.pick(">", "<>", "<>")+b, c.pick("", "", "", " --keep")
@@ -152,19 +153,20 @@ func (c *crowd) disturb(ctx context.Context) error {
 	return nil
 }
 
-// heal types a command that may end pauses.
+// heal runs a command that may resume nodes, and updates c.paused.
 func (c *crowd) heal(ctx context.Context, line string) {
 	c.types(ctx, c.pick(c.awake()...), line)
 	c.notePauses(ctx)
 }
 
-// notePauses asks a node which nodes are paused.
+// notePauses drops from c.paused the nodes that "faults" doesn't list as paused.
 func (c *crowd) notePauses(ctx context.Context) {
 	faults, _ := c.ask(ctx, c.awake()[0], "faults", repl.Table)
 	c.paused = slices.DeleteFunc(c.paused, func(name string) bool { return !strings.Contains(faults, "pause "+name) })
 }
 
-// startOrEnd starts a node that does not run, or ends one that does. The node at stays.
+// startOrEnd starts the named node if it is down, and otherwise stops or kills it. It spares the node at, where it
+// types "kill-node".
 func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a start or an end", 30*time.Second)
 	defer cancel()
@@ -189,7 +191,7 @@ func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	return err
 }
 
-// restartAll kills all nodes, and starts them again one after the other.
+// restartAll kills all running nodes, then restarts them one at a time.
 func (c *crowd) restartAll(ctx context.Context) (err error) {
 	names := c.nodes.Running()
 	c.note("kill all")
@@ -204,7 +206,7 @@ func (c *crowd) restartAll(ctx context.Context) (err error) {
 	return err
 }
 
-// readPlates returns the plates in the replica of each node that can answer.
+// readPlates returns the plates in each awake node's local replica.
 func (c *crowd) readPlates(ctx context.Context) (map[string]string, error) {
 	plates := make(map[string]string)
 	for _, name := range c.awake() {

@@ -21,16 +21,16 @@ import (
 	"parking/scripts"
 )
 
-// parking is the path of the program under test, which TestMain builds.
+// parking is the path of the binary under test, which TestMain builds.
 var parking string
 
 func TestMain(m *testing.M) {
 	testkit.SetParallel(4)
 	flag.Parse()
 	if testing.Short() && flag.Lookup("test.run").Value.String() == "" {
-		return // the tests start processes
+		return // -short mustn't start processes, unless -run asks for them
 	}
-	// The tests run commands as the manual shows them: from the root of the repository.
+	// Run from the repository root, as the manual's commands do.
 	if err := os.Chdir("../.."); err != nil {
 		panic(err)
 	}
@@ -45,7 +45,7 @@ func runTests(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	parking = filepath.Join(dir, "parking")
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", parking, "parking/cmd/parking") // debug information doubles the link time
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", parking, "parking/cmd/parking") // debug info doubles the link time
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
 		return 1
@@ -53,18 +53,18 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
-// demo is a run of parking demo with its own temporary directory.
+// A demo is a "parking demo" process with its own temporary directory. A typical test calls startDemo, then readUntil
+// if it needs to act partway through, and finally awaitExit.
 type demo struct {
 	*exec.Cmd
 	tempDir string
 	stdout  io.Closer
-	lines   *bufio.Scanner // the lines of stdout
+	lines   *bufio.Scanner // reads stdout, the transcript
 	stderr  strings.Builder
 
-	mayHaveOldWords bool // wantPass accepts the note about the words of an earlier release
+	mayHaveOldWords bool // wantPass allows the note about an earlier release's wording
 }
 
-// startDemo starts parking demo with these arguments.
 func startDemo(t *testing.T, args ...string) *demo {
 	t.Helper()
 	d := newDemo(t, args...)
@@ -72,7 +72,7 @@ func startDemo(t *testing.T, args ...string) *demo {
 	return d
 }
 
-// newDemo prepares a run of parking demo, but does not start the process.
+// newDemo is like startDemo, but lets the caller adjust the command before calling run.
 func newDemo(t *testing.T, args ...string) *demo {
 	t.Helper()
 	temp := testkit.ShortDir(t)
@@ -82,7 +82,7 @@ func newDemo(t *testing.T, args ...string) *demo {
 	return d
 }
 
-// run starts the demo. When the test ends, it kills the process.
+// run starts the process without waiting for it. It is killed when the test ends.
 func (d *demo) run(t *testing.T) {
 	t.Helper()
 	stdout, err := d.StdoutPipe()
@@ -96,8 +96,8 @@ func (d *demo) run(t *testing.T) {
 	t.Cleanup(func() { _ = d.Process.Kill(); _ = d.Wait() })
 }
 
-// readUntil reads the transcript up to the first line with the suffix end. If end is "", it reads the whole rest.
-// It kills a demo that stays silent for testkit.Patience, and the test fails.
+// readUntil reads the transcript through the next line that ends in end, and fails the test if there is none. If end is
+// "", it reads to EOF. A demo that prints nothing for testkit.Patience is killed.
 func (d *demo) readUntil(t *testing.T, end string) string {
 	t.Helper()
 	silent := time.AfterFunc(testkit.Patience, func() { _ = d.Process.Kill() })
@@ -116,8 +116,8 @@ func (d *demo) readUntil(t *testing.T, end string) string {
 	return text.String()
 }
 
-// awaitExit waits until the demo ends, and returns the rest of the transcript. It checks the exit code, and that no
-// file or process of the demo remains.
+// awaitExit waits for the demo to exit and returns the unread part of the transcript. It checks the exit code, that the
+// temporary directory is empty, and that the processes listed in that part are gone.
 func (d *demo) awaitExit(t *testing.T, code int) (transcript string) {
 	t.Helper()
 	transcript = d.readUntil(t, "")
@@ -136,7 +136,7 @@ func (d *demo) awaitExit(t *testing.T, code int) (transcript string) {
 	return transcript
 }
 
-// pidsIn returns the process IDs in a transcript. They come from the answers to the command "status".
+// pidsIn returns the process IDs that "status" commands printed in a transcript.
 func pidsIn(transcript string) (pids []int) {
 	for _, m := range regexp.MustCompile(`(?m)^ *process +([0-9]+)$`).FindAllStringSubmatch(transcript, -1) {
 		pid, _ := strconv.Atoi(m[1])
@@ -145,16 +145,14 @@ func pidsIn(transcript string) (pids []int) {
 	return pids
 }
 
-// isGone reports whether no process has this ID.
 func isGone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
 
-// awaitGone waits until a process has ended.
 func awaitGone(t *testing.T, pid int) {
 	t.Helper()
 	testkit.Await(t, fmt.Sprintf("the process %d ends", pid), func() bool { return isGone(pid) })
 }
 
-// sessionFile writes a session into a temporary file and returns its path.
+// sessionFile writes text to a temporary session file and returns its path.
 func sessionFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "test"+scripts.Ext)
@@ -211,15 +209,14 @@ func TestInvalidSessions(t *testing.T) {
 		{notes, notes + ": no session found on this page; put the steps in code blocks that start with ```parking"},
 		{os.TempDir(), "is a directory"},
 	} {
-		d := startDemo(t, "walkthrough", c.arg) // if one session is invalid, the demo does not play the others either
+		d := startDemo(t, "walkthrough", c.arg) // one invalid session stops the valid ones from playing too
 		if got := d.awaitExit(t, 1); got != "" || !strings.Contains(d.stderr.String(), c.want) || strings.Count(d.stderr.String(), "\n") != 1 {
 			t.Errorf("demo %s prints\n%s%s", c.arg, got, d.stderr.String())
 		}
 	}
 }
 
-// waitingSession is a session that prints the process IDs of its nodes and then waits for 25
-// seconds.
+// waitingSession prints its nodes' process IDs, then blocks for 25 seconds.
 const waitingSession = "start larry gary\nlarry> status\ngary> status\nlarry> await vehicle NONE 25s\n"
 
 func TestSignalCleansUp(t *testing.T) {
@@ -236,7 +233,7 @@ func TestSignalCleansUp(t *testing.T) {
 	}
 }
 
-// After Ctrl-C, the demo ends all nodes, even a node that SIGSTOP has paused.
+// Ctrl-C must shut down even a node that is stopped by SIGSTOP.
 func TestStoppedNodeIsCleanedUp(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, waitingSession))
@@ -299,7 +296,7 @@ func TestClosedOutput(t *testing.T) {
 	}
 }
 
-// runQuietly runs a command. The error includes what the command printed to stderr.
+// runQuietly runs c. If it fails, the error includes its stderr.
 func runQuietly(c *exec.Cmd) error {
 	var stderr strings.Builder
 	c.Stderr, c.WaitDelay = &stderr, time.Second

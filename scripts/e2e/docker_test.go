@@ -23,8 +23,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// container is a Docker container with one node. To run a command on the node, a test starts parking attach in the
-// container.
+// A container is a Docker container running one node. Commands reach the node through "docker exec" and "parking attach".
 type container struct {
 	nodeView
 	t *testing.T
@@ -44,7 +43,7 @@ func newContainer(t *testing.T, name string) *container {
 	}}}
 }
 
-// docker runs a docker command, which must succeed, and returns its output.
+// docker runs a docker command and returns its trimmed stdout. It fails the test on error.
 func docker(t *testing.T, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), containerTimeout)
@@ -58,21 +57,21 @@ func docker(t *testing.T, args ...string) string {
 	return strings.TrimSpace(out.String())
 }
 
-// inspect returns the output of "docker inspect" for the container. The template selects a part of the data.
+// inspect returns the output of "docker inspect --format template".
 func (c *container) inspect(template string) string {
 	c.t.Helper()
 	return docker(c.t, "inspect", "--format", template, c.name)
 }
 
-// pendingAwait is a parking command "await", which runs in the background until its condition holds.
+// A pendingAwait is an "await" command running in the background.
 type pendingAwait struct {
 	t    *testing.T
-	done chan time.Time // receives the time at which the command returned
-	err  error          // the error of the command; read it only after receiving from done
+	done chan time.Time // receives the time when the command exited
+	err  error          // read only after receiving from done
 }
 
-// startAwait starts the parking command "await" in the background. It returns after the command has connected to the
-// node.
+// startAwait runs "await" in the background. It returns once the command has connected to the node, so that the time to
+// connect isn't measured.
 func (c *container) startAwait(condition string) *pendingAwait {
 	c.t.Helper()
 	line := fmt.Sprintf("await %s %v", condition, containerTimeout)
@@ -87,7 +86,7 @@ func (c *container) startAwait(condition string) *pendingAwait {
 		c.t.Fatal(err)
 	}
 	answers := bufio.NewReader(out)
-	_, open := answers.ReadString('\n') // attach prints this line of help after it has connected
+	_, open := answers.ReadString('\n') // the output of "help quit" shows that attach has connected
 	w := &pendingAwait{t: c.t, done: make(chan time.Time, 1)}
 	go func() {
 		_, _ = io.Copy(io.Discard, answers)
@@ -101,7 +100,7 @@ func (c *container) startAwait(condition string) *pendingAwait {
 	return w
 }
 
-// wait waits until the condition holds, and returns the time that has passed since begin.
+// wait waits for the command to succeed, and returns how long after begin it did.
 func (w *pendingAwait) wait(begin time.Time) time.Duration {
 	w.t.Helper()
 	end := <-w.done
@@ -111,7 +110,7 @@ func (w *pendingAwait) wait(begin time.Time) time.Duration {
 	return end.Sub(begin)
 }
 
-// await waits until all conditions hold.
+// await runs "await" for each condition in turn.
 func (c *container) await(conditions ...string) {
 	c.t.Helper()
 	for _, condition := range conditions {
@@ -119,13 +118,13 @@ func (c *container) await(conditions ...string) {
 	}
 }
 
-// address returns the IP address of the container, or "" if the container is disconnected from its network.
+// address returns the container's IP address, or "" if it is disconnected.
 func (c *container) address() string {
 	c.t.Helper()
 	return c.inspect("{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}")
 }
 
-// probe returns the status code and the text of an HTTP health check.
+// probe returns the status code and body of an HTTP health check.
 func (c *container) probe(ctx context.Context, path string) (status int, text string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.address()+":9102"+path, nil)
 	if err != nil {
@@ -141,7 +140,7 @@ func (c *container) probe(ctx context.Context, path string) (status int, text st
 	return answer.StatusCode, strings.TrimSpace(string(b)), err
 }
 
-// awaitReady waits until the node is ready, and returns the time that has passed since begin.
+// awaitReady polls /readyz until it succeeds, and returns the time since begin.
 func (c *container) awaitReady(begin time.Time) time.Duration {
 	c.t.Helper()
 	c.eventually("ready", func(ctx context.Context) (bool, string) {
@@ -151,7 +150,7 @@ func (c *container) awaitReady(begin time.Time) time.Duration {
 	return time.Since(begin)
 }
 
-// awaitNotReady waits until the node reports that it is not ready for the given reason.
+// awaitNotReady polls /readyz until it fails with a reason containing why.
 func (c *container) awaitNotReady(why string) {
 	c.t.Helper()
 	c.eventually("unready because of: "+why, func(ctx context.Context) (bool, string) {
@@ -169,8 +168,7 @@ func (c *container) awaitHealthy() {
 	})
 }
 
-// eventually waits until the function condition returns true. After containerTimeout the test fails, and prints the
-// text that condition has returned.
+// eventually polls condition until it holds. After containerTimeout it fails the test, printing the last state.
 func (c *container) eventually(what string, condition func(context.Context) (holds bool, state string)) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)
@@ -181,13 +179,12 @@ func (c *container) eventually(what string, condition func(context.Context) (hol
 	}
 }
 
-// logLine is one line in the log of a node.
 type logLine struct {
 	Time time.Time
 	Msg  string
 }
 
-// logs returns all log lines since the creation of the container. It returns an error if a line is not JSON.
+// logs returns the container's log, including earlier runs. A line that isn't JSON is an error.
 func (c *container) logs() (all []logLine, err error) {
 	out, err := exec.CommandContext(c.t.Context(), "docker", "logs", c.name).CombinedOutput()
 	if err != nil {
@@ -203,8 +200,7 @@ func (c *container) logs() (all []logLine, err error) {
 	return all, nil
 }
 
-// awaitLog waits until a line of the log matches, and returns the last such line. Waiting is necessary, because Docker
-// shows new lines with a delay.
+// awaitLog returns the last log line that matches pattern. It waits for one because "docker logs" lags behind the node.
 func (c *container) awaitLog(pattern string) (last logLine) {
 	c.t.Helper()
 	want := regexp.MustCompile(pattern)
@@ -224,13 +220,12 @@ func (c *container) awaitLog(pattern string) (last logLine) {
 	return last
 }
 
-// procDir returns the path of the /proc directory of the node's process.
 func (c *container) procDir() string {
 	c.t.Helper()
 	return "/proc/" + c.inspect("{{.State.Pid}}")
 }
 
-// exitTime returns a channel that receives the time at which the node's process ends.
+// exitTime returns a channel that receives the time when the node's process exits.
 func (c *container) exitTime() <-chan time.Time {
 	c.t.Helper()
 	process, ended := c.procDir(), make(chan time.Time, 1)
@@ -257,7 +252,7 @@ func (c *container) exitTime() <-chan time.Time {
 	return ended
 }
 
-// memory returns how many bytes of RAM the node uses for its data, and for the loaded parts of its program file.
+// memory returns the node's resident memory in bytes, split into anonymous and file-backed pages.
 func (c *container) memory() (data, program int) {
 	c.t.Helper()
 	b, err := os.ReadFile(c.procDir() + "/status")

@@ -8,8 +8,8 @@ import (
 	"parking/repl/lab/session"
 )
 
-// In the session frozen, the woken node's command races with the news that its gate has moved. Under raft, the session must
-// also pass if the news wins, and must fail if the former owner records the vehicle.
+// In the "frozen" session, the woken node's command races with the news that its gate has moved. Under Raft, the
+// session must also pass if the news wins, yet still fail if the old owner records the vehicle.
 func TestFrozenWhenNewsArrivesFirst(t *testing.T) {
 	t.Parallel()
 	const late, news = `larry> gate 1 enter "LATE 1"`, "gary> resume larry\ngary> await members 3\nlarry> await converged\n"

@@ -60,7 +60,7 @@ func TestGradingWithoutProgress(t *testing.T) {
 	}
 }
 
-// If the clone differs from the running program, that difference mustn't pass for the bug.
+// If the clone differs from the running program, that difference mustn't be mistaken for the planted bug.
 func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	t.Parallel()
 	clone := t.TempDir()
@@ -86,8 +86,9 @@ func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	}
 }
 
-// An election can hide lesson 10's bug, but an answer that merely misses the bug gets no second chance. Here the "buggy"
-// program is the real one for the first run, and then fails to start.
+// An election can hide lesson 10's bug, so the judge must retry an answer whose last change went unconfirmed. One that
+// merely misses the bug gets no second chance. Here the "buggy" program is the real one on the first run, and then
+// fails to start.
 func TestBugThatHidesOnce(t *testing.T) {
 	t.Parallel()
 	const program = `#!/bin/sh
@@ -126,7 +127,8 @@ exec %q "$@"
 	}
 }
 
-// This answer doesn't wait for the takeover, but a stall gives the takeover time to happen anyway.
+// A wrong answer that doesn't wait for the takeover must be rejected even if the machine stalls for long enough that
+// the takeover happens anyway.
 func TestStallDoesNotPassWrongAnswer(t *testing.T) {
 	playInParallel(t)
 	const stall = 4 * time.Second

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A laptop with a node at a prompt gets another address. The others list the node as failed once, and the node tells
-// its user what to do. When the laptop has its address again, the node is a member again and still has its lot.
+// When a laptop's IP address changes, its node must tell the user, and its peer must report it as failed only once.
+// When the old address returns, the node must rejoin with its lot intact.
 func TestMachinesChangeAddress(t *testing.T) {
 	needHosts(t)
 	t.Parallel()
@@ -36,8 +36,8 @@ func TestMachinesChangeAddress(t *testing.T) {
 	}
 }
 
-// A wireless network isolates its clients, and a cable connects larry. So gary and harry reach larry, but not each
-// other.
+// On a Wi-Fi network with client isolation, gary and harry can reach the wired larry but not each other. Both must
+// report the address they can't connect to.
 func TestMachinesIsolatedByNetwork(t *testing.T) {
 	needHosts(t)
 	t.Parallel()
@@ -54,8 +54,7 @@ func TestMachinesIsolatedByNetwork(t *testing.T) {
 	garys.awaitText(gary, "gary cannot connect to harry at "+n.ip("harry")+":7946")
 }
 
-// A teacher starts the first node before the laptop is in a network. So no other computer can join, and the node says
-// so.
+// A node started before its laptop is on a network must say so, since nobody will be able to join it.
 func TestMachinesWithoutNetwork(t *testing.T) {
 	needHosts(t)
 	t.Parallel()

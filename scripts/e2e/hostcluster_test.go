@@ -17,20 +17,20 @@ import (
 	"parking/repl/lab/process"
 )
 
-// hostTimeout limits each wait for a node on a simulated host.
+// hostTimeout bounds each wait for a node on a simulated host.
 const hostTimeout = 15 * time.Second
 
-// hostCluster is a cluster in which each node runs on its own simulated host.
+// A hostCluster runs each node in its own network namespace, so that tests can inject faults in the kernel.
 type hostCluster struct {
 	*hostNetwork
 	t     *testing.T
 	hosts map[string]*host
 }
 
-// hostNames contains the names of the nodes. The first node is larry, and the others join it.
+// hostNames lists the nodes. The others join the first.
 var hostNames = []string{"larry", "gary", "harry"}
 
-// startHosts starts a cluster. It waits until the nodes agree with each other and each of them runs a gate.
+// startHosts starts a cluster and waits until the nodes agree and each runs a gate. See newHostNetwork for the label what.
 func startHosts(t *testing.T, what string) *hostCluster {
 	t.Helper()
 	dir := testkit.ShortDir(t)
@@ -45,7 +45,7 @@ func startHosts(t *testing.T, what string) *hostCluster {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { // kill the nodes at once, because disconnected nodes cannot leave the cluster
+		t.Cleanup(func() { // kill the nodes outright, since a disconnected one can't leave gracefully
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
 			if err := group.Close(ctx, time.Second); err != nil {
@@ -85,7 +85,8 @@ func (c *hostCluster) spreadGates() {
 	})
 }
 
-// eventually waits until a condition holds, and returns how long that took.
+// eventually waits for condition and returns how long that took. After hostTimeout it fails the test, printing each
+// node's view.
 func (c *hostCluster) eventually(what string, condition func() bool) time.Duration {
 	c.t.Helper()
 	begin := time.Now()
@@ -101,8 +102,7 @@ func (c *hostCluster) eventually(what string, condition func() bool) time.Durati
 	return time.Since(begin)
 }
 
-// watch checks a condition again and again for the time d. If the condition fails, it must hold again within
-// hostTimeout. watch returns the longest time for which the condition failed.
+// watch polls condition for d. It tolerates lapses of up to hostTimeout, and returns the length of the longest.
 func (c *hostCluster) watch(d time.Duration, what string, condition func() bool) (longestFailure time.Duration) {
 	c.t.Helper()
 	end := time.After(d)
@@ -120,19 +120,15 @@ func (c *hostCluster) watch(d time.Duration, what string, condition func() bool)
 	}
 }
 
-// running returns the names of the running nodes.
 func (c *hostCluster) running() []string {
 	return slices.DeleteFunc(slices.Clone(hostNames), func(name string) bool { return c.hosts[name].Exited() })
 }
 
-// agree reports whether all running nodes see each other as alive, have the same state, and name the same owner for
-// each gate.
+// agree reports whether the running nodes agree on members, state and gate owners.
 func (c *hostCluster) agree() bool { return agree(c.nodeViews()) }
 
-// equalStates reports whether all running nodes have the same state.
 func (c *hostCluster) equalStates() bool { return equalStates(c.nodeViews()) }
 
-// nodeViews returns a nodeView for each running node.
 func (c *hostCluster) nodeViews() (all []*nodeView) {
 	for _, name := range c.running() {
 		all = append(all, &c.hosts[name].nodeView)
@@ -140,8 +136,7 @@ func (c *hostCluster) nodeViews() (all []*nodeView) {
 	return all
 }
 
-// powerOff simulates a power failure: it disconnects a host and then kills its node. The other nodes receive no
-// packets from the host, not even a refused connection.
+// powerOff disconnects a host before killing its node, so that the others hear nothing from it, not even a TCP reset.
 func (c *hostCluster) powerOff(name string) error {
 	if err := c.runOn(name, "", "ip", "link", "set", "eth0", "down"); err != nil {
 		return err
@@ -149,7 +144,7 @@ func (c *hostCluster) powerOff(name string) error {
 	return c.kill(name)
 }
 
-// kill kills the node on a host, and waits until its process has ended.
+// kill sends SIGKILL to a host's node and waits for it to exit.
 func (c *hostCluster) kill(name string) error {
 	if err := c.hosts[name].Signal(syscall.SIGKILL); err != nil {
 		return err

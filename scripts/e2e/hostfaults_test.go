@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// faultMethod is one way to cause faults between hosts. It has one function for each kind of fault.
+// A faultMethod is one way of injecting each kind of fault.
 type faultMethod struct {
 	name      string
 	partition func(*hostCluster) error // separates larry from gary and harry
 	oneWay    func(*hostCluster) error // drops all packets from larry to gary
 	silence   func(*hostCluster) error // drops all packets that larry sends
-	loss      func(*hostCluster) error // drops 30 % of the packets on all links
+	loss      func(*hostCluster) error // drops 30% of packets on every link
 	powerOff  func(*hostCluster) error // disconnects gary and kills its node
 	heal      func(*hostCluster) error // removes all faults
 }
 
-// packetFilters returns a faultMethod that uses packet filters on the hosts.
+// packetFilters injects faults in the kernel, mostly with nftables rules.
 func packetFilters() faultMethod {
 	each := func(c *hostCluster, rules map[string]string) error {
 		for _, name := range hostNames {
@@ -54,7 +54,7 @@ func packetFilters() faultMethod {
 	}
 }
 
-// promptCommands returns a faultMethod that uses parking commands on the node larry.
+// promptCommands injects faults with parking's own commands, run at larry.
 func promptCommands() faultMethod {
 	atLarry := func(lines ...string) func(*hostCluster) error {
 		return func(c *hostCluster) error {

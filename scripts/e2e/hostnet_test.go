@@ -15,21 +15,21 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// hostNetwork is a network of simulated hosts on this machine. Each host is a network namespace with the interface
-// eth0. A bridge in another namespace connects the hosts. They cannot reach the real network.
+// A hostNetwork is a simulated LAN with no route to the real network. Each host is a network namespace whose eth0 is
+// attached to a bridge in a separate namespace.
 type hostNetwork struct {
-	prefix string   // first part of the names of all namespaces in this network
-	names  []string // names of the namespaces, without the prefix
+	prefix string   // starts the name of each namespace in this network
+	names  []string // namespace names, without the prefix
 }
 
 const (
-	// namespacePrefix is the first part of the name of each namespace. The process ID of the test follows it.
+	// namespacePrefix, followed by the test's process ID, starts every namespace name.
 	namespacePrefix = "parking-"
-	// bridgeNamespace is the name of the namespace that contains the bridge.
+	// bridgeNamespace holds the bridge.
 	bridgeNamespace = "wire"
 )
 
-// needHosts skips the test with a reason if this machine cannot simulate hosts.
+// needHosts skips the test unless this machine can create network namespaces and packet filters.
 func needHosts(t *testing.T) {
 	t.Helper()
 	removeStaleNamespaces(t)
@@ -39,7 +39,7 @@ func needHosts(t *testing.T) {
 	testkit.Needs(t, "packet filters (Debian: nftables)", trial.filter("a", "ip saddr 10.77.0.9 numgen random mod 100 < 30 drop"))
 }
 
-// removeStaleNamespaces deletes the namespaces of earlier tests that were killed.
+// removeStaleNamespaces deletes namespaces left behind by test runs that were killed.
 func removeStaleNamespaces(t *testing.T) {
 	t.Helper()
 	out, _ := exec.Command("ip", "netns", "list").Output()
@@ -51,7 +51,8 @@ func removeStaleNamespaces(t *testing.T) {
 	}
 }
 
-// newHostNetwork creates a network of hosts with the given names, and removes it when the test ends.
+// newHostNetwork creates a network of the named hosts, and removes it when the test ends. The label what becomes part
+// of the namespace names, so it must differ between parallel tests.
 func newHostNetwork(t *testing.T, what string, names ...string) *hostNetwork {
 	t.Helper()
 	h := &hostNetwork{prefix: fmt.Sprintf("%s%d-%s-", namespacePrefix, os.Getpid(), what)}
@@ -62,7 +63,6 @@ func newHostNetwork(t *testing.T, what string, names ...string) *hostNetwork {
 	return h
 }
 
-// create creates the bridge, and a host for each of the names.
 func (h *hostNetwork) create(names ...string) error {
 	if err := h.addNamespace(bridgeNamespace); err != nil {
 		return err
@@ -91,7 +91,6 @@ func (h *hostNetwork) create(names ...string) error {
 	return nil
 }
 
-// addNamespace creates a namespace.
 func (h *hostNetwork) addNamespace(name string) error {
 	if err := run("", "ip", "netns", "add", h.prefix+name); err != nil {
 		return err
@@ -100,14 +99,13 @@ func (h *hostNetwork) addNamespace(name string) error {
 	return nil
 }
 
-// remove deletes all namespaces with their interfaces.
+// remove deletes the namespaces, and with them their interfaces.
 func (h *hostNetwork) remove() {
 	for _, name := range h.names {
 		_ = run("", "ip", "netns", "del", h.prefix+name)
 	}
 }
 
-// ip returns the address of a host.
 func (h *hostNetwork) ip(name string) string {
 	for i, n := range h.names {
 		if n == name {
@@ -117,8 +115,8 @@ func (h *hostNetwork) ip(name string) string {
 	panic("there is no host " + name)
 }
 
-// filter replaces the packet filters of a host. They drop only incoming packets. If they dropped an outgoing packet,
-// its sender would get an error.
+// filter replaces a host's nftables rules. They apply to incoming packets, because dropping an outgoing one would give
+// the sender an error.
 func (h *hostNetwork) filter(host string, rules ...string) error {
 	return h.runOn(host, `add table inet broken
 		delete table inet broken
@@ -130,8 +128,8 @@ func (h *hostNetwork) filter(host string, rules ...string) error {
 		}`, "nft", "-f", "-")
 }
 
-// writeWrapper writes a shell script that runs the program on a simulated host, and returns the path of the script.
-// The program gets the process ID of the script, because the script uses exec.
+// writeWrapper writes a script that runs program on host, and returns its path. The script uses exec, so its process ID
+// is the program's.
 func (h *hostNetwork) writeWrapper(t *testing.T, dir, host, program string) string {
 	t.Helper()
 	path := filepath.Join(dir, "on-"+host)
@@ -140,7 +138,6 @@ func (h *hostNetwork) writeWrapper(t *testing.T, dir, host, program string) stri
 	return path
 }
 
-// runOn runs a program on a simulated host.
 func (h *hostNetwork) runOn(host, stdin, program string, args ...string) error {
 	return run(stdin, "ip", append([]string{"netns", "exec", h.prefix + host, program}, args...)...)
 }

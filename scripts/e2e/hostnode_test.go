@@ -15,8 +15,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-// host is a simulated machine with one node. Each host has its own address and runtime directory. All hosts share one
-// cookie.
+// A host is a simulated machine running one node, with its own address and runtime directory. All hosts share a cookie.
 type host struct {
 	nodeView
 	*process.Node
@@ -26,10 +25,9 @@ type host struct {
 	reported []failure
 }
 
-// failure is a message in which a node reports that another node has failed, with the name of the failed node.
+// A failure is one node's report that the named peer has failed.
 type failure struct{ name, reason string }
 
-// newHost returns the host on which the node n runs.
 func newHost(t *testing.T, n *process.Node, group *process.Group) *host {
 	return &host{Node: n, group: group, nodeView: nodeView{t, n.Name, func(line string, out io.Writer) error {
 		ctx, cancel := context.WithTimeout(t.Context(), hostTimeout)
@@ -38,7 +36,7 @@ func newHost(t *testing.T, n *process.Node, group *process.Group) *host {
 	}}}
 }
 
-// watchFailures starts to record which nodes this host's node reports as failed. The recording ends with the test.
+// watchFailures records the failures that the node reports, until the test ends.
 func (h *host) watchFailures() {
 	failed := regexp.MustCompile(`  x (\S+) failed (\(.*?\))`)
 	watch := h.Client.Watch(h.t.Context(), repl.Options{Format: repl.Table})
@@ -53,18 +51,18 @@ func (h *host) watchFailures() {
 			}
 		})
 	}()
-	h.t.Cleanup(func() { <-ended }) // the testing package has already cancelled the context, which ends watch
+	h.t.Cleanup(func() { <-ended }) // t.Context is cancelled by now, which stops watch
 }
 
-// failures returns the failures that the node has reported since the last call of clearFailures.
+// failures returns the failures reported since the last clearFailures.
 func (h *host) failures() []failure {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.reported)
 }
 
-// failureReason returns the reason that the node on this host gave when it last reported the named node as failed. It
-// waits for the first report, because the command members can show a failure before the test gets the event.
+// failureReason returns the reason in the node's latest report that name failed. It waits for a report because
+// "members" can show the failure before the event arrives.
 func (h *host) failureReason(name string) string {
 	for end := time.Now().Add(hostTimeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		for _, f := range slices.Backward(h.failures()) {
@@ -77,7 +75,6 @@ func (h *host) failureReason(name string) string {
 	return ""
 }
 
-// clearFailures deletes all recorded failures.
 func (h *host) clearFailures() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

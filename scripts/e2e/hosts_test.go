@@ -12,14 +12,12 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// scenarioResults contains what a test has observed and measured with one faultMethod. With another faultMethod the
-// observations must be the same, but the times may differ.
+// scenarioResults holds the results for one faultMethod. The observations must match across methods; the times may differ.
 type scenarioResults struct {
 	observations []string
 	times        []measurement
 }
 
-// measurement is the duration of an event, with a description.
 type measurement struct {
 	what     string
 	duration time.Duration
@@ -33,13 +31,13 @@ func (r *scenarioResults) addTime(what string, d time.Duration) {
 	r.times = append(r.times, measurement{what, d})
 }
 
-// Faults that a user causes with parking commands have the same effects as faults that packet filters cause.
+// Faults injected with parking's commands must have the same effects as real ones made with packet filters.
 func TestHosts(t *testing.T) {
 	needHosts(t)
 	t.Parallel()
 	methods := []faultMethod{packetFilters(), promptCommands()}
 	results := make([]*scenarioResults, len(methods))
-	t.Run("methods", func(t *testing.T) { // t.Run returns when both subtests have ended
+	t.Run("methods", func(t *testing.T) { // waits for both parallel subtests
 		for i, method := range methods {
 			t.Run(method.name, func(t *testing.T) {
 				t.Parallel()
@@ -84,7 +82,6 @@ func TestHosts(t *testing.T) {
 	t.Logf("times:\n%s", tab.Render())
 }
 
-// lineAt returns lines[i], or "nothing" if there is no such line.
 func lineAt(lines []string, i int) string {
 	if i < len(lines) {
 		return lines[i]

@@ -35,7 +35,7 @@ func healAndCheck(t *testing.T, c *hostCluster, method faultMethod, r *scenarioR
 	r.addTime(what+", healed: equal digests too", time.Since(begin))
 	c.eventually("all agree on one node for each gate", c.agree)
 	r.addTime(what+", healed: one owner per gate too", time.Since(begin))
-	// SWIM may still declare a node failed after the fault has ended, because the suspicion began earlier.
+	// A suspicion raised during the fault can still make SWIM declare a node failed after the heal.
 	if relapse := c.watch(2*time.Second, "all agree again", c.agree); relapse > 0 {
 		t.Logf("%s: after the heal the nodes disagreed again for %v", what, relapse)
 	}
@@ -43,7 +43,7 @@ func healAndCheck(t *testing.T, c *hostCluster, method faultMethod, r *scenarioR
 	recordVehicles(c, r)
 }
 
-// allGatesOn reports whether, according to the node on this host, every gate runs on one of the given nodes.
+// allGatesOn reports whether, in h's view, every gate runs on one of nodes.
 func (h *host) allGatesOn(nodes ...string) bool {
 	for _, where := range strings.Fields(h.gateOwners()) {
 		if !slices.Contains(nodes, where) {
@@ -76,8 +76,7 @@ func playPartition(t *testing.T, c *hostCluster, method faultMethod, r *scenario
 	healAndCheck(t, c, method, r, "partition")
 }
 
-// awaitSplit waits until a partition has separated larry from gary and harry: each side lists the other side as
-// failed, and runs all gates itself.
+// awaitSplit waits until larry and the other two nodes consider each other failed, and each side runs all the gates.
 func awaitSplit(c *hostCluster, r *scenarioResults, what string, begin time.Time) {
 	larry, gary, harry := c.hosts["larry"], c.hosts["gary"], c.hosts["harry"]
 	var lone, rest time.Duration
@@ -99,7 +98,6 @@ func awaitSplit(c *hostCluster, r *scenarioResults, what string, begin time.Time
 	r.observe("gary has lost larry %s, harry has lost larry %s", gary.failureReason("larry"), harry.failureReason("larry"))
 }
 
-// recordVehicles records in r which vehicles each node lists.
 func recordVehicles(c *hostCluster, r *scenarioResults) {
 	var lines []string
 	for _, name := range c.running() {
@@ -114,8 +112,7 @@ func recordVehicles(c *hostCluster, r *scenarioResults) {
 	}
 }
 
-// watchTime is the time for which a test watches a cluster without failures. If a link did not work, the nodes would
-// report a failure much earlier.
+// watchTime is how long to watch a cluster that should stay intact. Failure detection takes much less.
 const watchTime = 4 * time.Second
 
 func playOneWay(t *testing.T, c *hostCluster, method faultMethod, r *scenarioResults) {
@@ -148,8 +145,8 @@ func playOneWay(t *testing.T, c *hostCluster, method faultMethod, r *scenarioRes
 	c.watch(watchTime, "all see each other by harry", c.agree)
 	r.observe("harry passes on what they say, so all see each other alive")
 	healAndCheck(t, c, method, r, "one-way cut")
-	// The test does not compare these plates, because they depend on the faultMethod. Packet filters may let the
-	// first bytes of a stream pass. Faults from parking commands stop the stream at once.
+	// These plates are logged but not compared, as they depend on the method: packet filters may let a stream's first
+	// bytes through, while parking's faults stop it immediately.
 	t.Logf("larry has these vehicles, although their entry got no answer: %s", c.hosts["larry"].unknownPlates())
 }
 

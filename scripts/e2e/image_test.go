@@ -17,7 +17,6 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// readRepoFile returns the text of a file. The path starts at the root of the repository.
 func readRepoFile(t *testing.T, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -38,7 +37,7 @@ func finalStage(t *testing.T, path string) string {
 	return regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(all[at+1:], "")
 }
 
-// The Dockerfile for local tests has the same last stage as the Dockerfile for releases.
+// The image built for local tests must have the same final stage as the released one.
 func TestImagesAreEqual(t *testing.T) {
 	t.Parallel()
 	built, local := finalStage(t, "Dockerfile"), finalStage(t, "deploy/local.Dockerfile")
@@ -56,8 +55,8 @@ func TestImagesAreEqual(t *testing.T) {
 	}
 }
 
-// Docker must ignore the same files as Git. If Docker ignored a file that Git tracks, Go would mark the program as
-// built from modified source. If Docker copied a file that Git ignores, the file could be large.
+// Docker must ignore the same files as Git. Leaving out a tracked file would make Go stamp the build as modified, and
+// files that Git ignores can be large.
 func TestDockerignoreMatchesGitignore(t *testing.T) {
 	t.Parallel()
 	var want, got []string
@@ -78,7 +77,6 @@ func TestDockerignoreMatchesGitignore(t *testing.T) {
 	}
 }
 
-// composeService holds some settings of a service in deploy/compose.yaml.
 type composeService struct {
 	ReadOnly    bool `yaml:"read_only"`
 	Tmpfs       []string
@@ -89,7 +87,7 @@ type composeService struct {
 	Environment map[string]string `yaml:"environment"`
 }
 
-// parseMebibytes returns the number at the end of a setting such as size=40m or 60MiB.
+// parseMebibytes returns the size at the end of a setting such as "size=40m" or "60MiB".
 func parseMebibytes(t *testing.T, setting string) int {
 	t.Helper()
 	m := regexp.MustCompile(`([0-9]+)(m|MiB)$`).FindStringSubmatch(setting)
@@ -125,7 +123,7 @@ func TestComposeServicesAreRestricted(t *testing.T) {
 	}
 }
 
-// deploy/compose.volumes.yaml gives each service of deploy/compose.yaml a volume of its own, where the image expects it.
+// deploy/compose.volumes.yaml must give each service in deploy/compose.yaml its own data volume.
 func TestComposeVolumes(t *testing.T) {
 	t.Parallel()
 	var base, added struct {
@@ -146,7 +144,7 @@ func TestComposeVolumes(t *testing.T) {
 	}
 }
 
-// Archives and images contain the licence of each library that the program reports as part of itself.
+// Archives and images must ship a licence for Go and for every module in the binary's build info.
 func TestLicences(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	t.Parallel()

@@ -24,7 +24,7 @@ import (
 
 var exercises = flag.String("exercises", "", "in TestExercises, judge all stored answers to these exercises, for example 3,8 or all")
 
-// learnCommand returns the command parking learn with its own directory for the reader's progress.
+// learnCommand returns a "parking learn" command with a fresh directory for saved progress.
 func learnCommand(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	c := exec.Command(parking, append([]string{"learn"}, args...)...)
@@ -32,7 +32,7 @@ func learnCommand(t *testing.T, args ...string) *exec.Cmd {
 	return c
 }
 
-// goVariables returns the assignments with which a program in another home directory builds from the user's caches.
+// goVariables returns the environment variables that let a child with a different home directory reuse the user's Go caches.
 func goVariables(t *testing.T) (env []string) {
 	t.Helper()
 	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "CGO_ENABLED", "CC").Output()
@@ -46,9 +46,9 @@ func goVariables(t *testing.T) (env []string) {
 	return env
 }
 
-// TestExercises judges answers with real processes. Without the flag -exercises, it only plays the answer that each lesson
-// gives, and only with the right program, because a program with a bug takes long to build. The package repl/lab/tab judges
-// all answers with the right program in virtual time.
+// Each lesson's sample answer must pass with real processes. Building a planted bug is slow, so that half of the check,
+// and the other stored answers, run only for the lessons named by -exercises. Package repl/lab/tab judges all answers
+// in virtual time, without the bugs.
 func TestExercises(t *testing.T) {
 	t.Parallel()
 	for _, l := range session.Lessons() {
@@ -87,8 +87,8 @@ func wantSolved(t *testing.T, l session.Lesson) {
 	}
 }
 
-// wantSolvedWithoutBug goes through the judge instead of parking demo, because a paused node sometimes hears the news
-// before it runs its waiting command, and only the judge replays the session then.
+// wantSolvedWithoutBug uses the judge rather than "parking demo" because a resumed node sometimes hears from its peers
+// before it runs its queued command, and only the judge retries in that case.
 func wantSolvedWithoutBug(t *testing.T, l session.Lesson) {
 	t.Helper()
 	script, err := parse(sessionFile(t, l.Answer))
@@ -112,8 +112,8 @@ func judgeConfig(t *testing.T) session.Config {
 	return cfg
 }
 
-// judgeAnswers judges the files with answers to one exercise. Their names say whether they are right or wrong. The last
-// line of a wrong answer has words that the refusal must contain. The answers are model-labelled.
+// judgeAnswers grades a lesson's stored answers, which are model-labelled. Each file name says whether the answer is
+// right or wrong. A wrong one ends in a "# missing:" line, whose text the rejection must contain.
 func judgeAnswers(t *testing.T, lesson int) {
 	task, buggyExe := exercise.Of(lesson), ""
 	if task.Bug != "" {
@@ -148,8 +148,8 @@ func judgeAnswers(t *testing.T, lesson int) {
 	}
 }
 
-// A command at a paused node races with the news, so the judge gives it another run. No other step gets one. The
-// step fails only in the first run here, because the test then creates the directory that save lacks.
+// A command at a paused node races with news from its peers, so the judge must retry the session if that step fails,
+// but not if an ordinary one does. Here "save" fails only once, because the test then creates the missing directory.
 func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 	t.Parallel()
 	for before, isSolved := range map[string]bool{"gary> pause larry": true, "gary> read": false} {
@@ -173,12 +173,12 @@ func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 	}
 }
 
-// A reader predicts, plays some steps and stops at the second question. Later the lesson continues there, at the eighth
-// step: a choice plays its commands, and await commands need no key.
+// An abandoned lesson must resume where the reader stopped. Here that is the second question, which is step 8 because a
+// choice plays its own commands and "await" needs no key.
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	// Any line turns a slide, but the question takes no 7. A wrong answer and five keys follow.
+	// Any line advances a slide, but the question rejects 7. Then come a wrong answer and five presses of Enter.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {
@@ -187,7 +187,7 @@ func TestLessonContinues(t *testing.T) {
 		}
 	}
 	second := learnCommand(t, "1", "--ui=false")
-	// Each line is a prediction or plays a step. The prompt behind the lesson reads the last lines, and ignores comments.
+	// Each line makes a prediction or plays a step. The prompt after the lesson ignores the leftover ones as comments.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
 	if err != nil {
@@ -232,7 +232,7 @@ func TestWrongAnswerToExercise(t *testing.T) {
 	}
 }
 
-// Without the source, an exercise with a bug says so before it plays anything.
+// Outside a clone, an exercise that needs a planted bug must say so before playing anything.
 func TestExerciseWithoutSource(t *testing.T) {
 	t.Parallel()
 	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))

@@ -13,7 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A paused process stays listed and resumable until it exits, even if the runtime directory no longer lists it as a neighbour.
+// A paused process must stay listed and resumable until it exits, even once the runtime directory stops listing it as a
+// neighbour.
 func TestPauseOutlivesRegistration(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -65,7 +66,7 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 			c.check()
 			c.crash("ann")
 			c.start("ann")
-			c.must("ann", "partition ann | ben --keep") // posts a note, which removes those of processes that have exited
+			c.must("ann", "partition ann | ben --keep") // posting a note prunes those of exited processes
 			c.check()
 			c.must("ann", "heal")
 		},
@@ -94,7 +95,7 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 	}
 }
 
-// Nodes leave a stopped process alone if it belongs to another cluster, or has only inherited the ID of a paused one.
+// A node must not resume a stopped process that belongs to another cluster, or that merely reuses a paused node's PID.
 func TestPauseOfStranger(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -153,7 +154,7 @@ func (c *pauseCluster) wantAnswer(at, line, want string) {
 	}
 }
 
-// files returns the files of the runtime directory that match a pattern. There must be some.
+// files returns the paths in the runtime directory that match pattern, and fails the test if there are none.
 func (c *pauseCluster) files(pattern string) (paths []string) {
 	c.t.Helper()
 	for _, v := range c.env {
@@ -173,7 +174,7 @@ func (c *pauseCluster) removeFiles(pattern string) {
 	}
 }
 
-// editNote changes the note of the only pause.
+// editNote rewrites the file that records the pause in the runtime directory.
 func (c *pauseCluster) editNote(edit func(note map[string]any)) {
 	path := c.files("notes/*-pause-*")[0]
 	text, _ := os.ReadFile(path)

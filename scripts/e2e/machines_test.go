@@ -21,8 +21,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// machine is a simulated host on which a user starts nodes. It has its own address, runtime
-// directory and name servers.
+// A machine is a simulated host on which a test runs parking as a user would. It has its own address, runtime directory
+// and DNS servers.
 type machine struct {
 	t    *testing.T
 	net  *hostNetwork
@@ -39,7 +39,7 @@ func newMachine(t *testing.T, n *hostNetwork, name string) *machine {
 	return m
 }
 
-// setNameServers sets the DNS servers of the machine for programs that start later.
+// setNameServers sets the DNS servers for commands started afterwards.
 func (m *machine) setNameServers(ips ...string) {
 	m.t.Helper()
 	text := ""
@@ -51,7 +51,7 @@ func (m *machine) setNameServers(ips ...string) {
 	}
 }
 
-// command returns a parking command that runs on the machine. It replaces /etc/resolv.conf for this command only.
+// command returns a parking command that runs on the machine, with a private /etc/resolv.conf.
 func (m *machine) command(args ...string) *exec.Cmd {
 	c := exec.Command("ip", append([]string{
 		"netns", "exec", m.net.prefix + m.name,
@@ -61,7 +61,7 @@ func (m *machine) command(args ...string) *exec.Cmd {
 	return c
 }
 
-// run runs parking with the given arguments until it ends. The result ok is true if the exit code was 0.
+// run runs parking to completion, and returns its combined output and whether it succeeded.
 func (m *machine) run(args ...string) (out string, ok bool) {
 	m.t.Helper()
 	b, err := m.command(args...).CombinedOutput()
@@ -69,7 +69,6 @@ func (m *machine) run(args ...string) (out string, ok bool) {
 	return string(b), err == nil
 }
 
-// mustRun runs parking with the given arguments and returns its output. The test fails if the command fails.
 func (m *machine) mustRun(args ...string) string {
 	m.t.Helper()
 	out, ok := m.run(args...)
@@ -79,8 +78,7 @@ func (m *machine) mustRun(args ...string) string {
 	return out
 }
 
-// serve starts a node and waits until it is ready. The node runs until the test calls stop or ends. The function
-// logText returns the node's log.
+// serve starts a node and waits for it to be ready. It runs until stop is called or the test ends.
 func (m *machine) serve(name string, args ...string) (stop func(), logText func() string) {
 	m.t.Helper()
 	p := testkit.Start(m.t, m.command(append([]string{"serve", "--sname", name, "--metrics", "off", "--profile", "laptop"}, args...)...))
@@ -94,13 +92,13 @@ func (m *machine) serve(name string, args ...string) (stop func(), logText func(
 	return stop, p.Log.String
 }
 
-// startNameServer starts a DNS server on port 53 of an address of the machine.
+// startNameServer starts a DNS server on ip:53 in the machine's namespace.
 func (m *machine) startNameServer(ip string) *dnstest.Server {
 	m.t.Helper()
 	var udp net.PacketConn
 	var tcp net.Listener
 	failed := make(chan error)
-	go func() { // this thread enters the machine's network namespace, so no other goroutine may run on it
+	go func() { // never unlocks its thread, which is left in the machine's namespace
 		runtime.LockOSThread()
 		failed <- func() error {
 			space, err := os.Open("/run/netns/" + m.net.prefix + m.name)
@@ -124,8 +122,8 @@ func (m *machine) startNameServer(ip string) *dnstest.Server {
 	return dnstest.Serve(m.t, udp, tcp)
 }
 
-// Nodes on two machines form one cluster if each node listens at an address that the others can reach. Otherwise a node
-// prints the flag that the user has to add.
+// Nodes on two machines must form a cluster if each listens on a reachable address. Otherwise, the output must say
+// which flag to add.
 func TestMachines(t *testing.T) {
 	needHosts(t)
 	n := newHostNetwork(t, "machines", "larry", "gary")
@@ -151,12 +149,12 @@ func TestMachines(t *testing.T) {
 		}
 	})
 
-	// gary prints a command that the user has to run on larry's machine. After that, the two nodes are one cluster.
+	// The flag that gary suggests for larry must be enough to bring them together.
 	t.Run("larry on the loopback", func(t *testing.T) {
 		larrys.t, garys.t = t, t
 		stop, _ := larrys.serve("larry")
 		_, log := garys.serve("gary", "--join", at)
-		garys.awaitText(log, "start it there with") // gary may log this before or after he is ready
+		garys.awaitText(log, "start it there with") // may be logged before or after "ready"
 		flag := regexp.MustCompile(`start it there with (--bind) ([0-9.:]+)`).FindStringSubmatch(log())
 		if flag == nil {
 			t.Fatalf("gary does not print what to type on larry's machine:\n%s", log())
@@ -175,7 +173,7 @@ func TestMachines(t *testing.T) {
 		larrys.t, garys.t = t, t
 		silent, answers := garys.startNameServer("127.0.0.2"), garys.startNameServer("127.0.0.3")
 		silent.SetMode(dnstest.Silent)
-		answers.Set("lot.test. A 10.77.0.99", "lot.test. A "+n.ip("larry"), "lot.test. A 10.77.0.98") // no machine has the first and the last address
+		answers.Set("lot.test. A 10.77.0.99", "lot.test. A "+n.ip("larry"), "lot.test. A 10.77.0.98") // the 1st and 3rd are unused
 		garys.setNameServers("127.0.0.2", "127.0.0.3")
 		larrys.serve("larry", "--bind", at)
 		begin := time.Now()
@@ -188,8 +186,8 @@ func TestMachines(t *testing.T) {
 	})
 }
 
-// testClassroom types the commands of "A classroom" in docs/clusters.md on two machines. The section has the command of
-// the first laptop, and the one that this laptop prints for the others.
+// testClassroom follows "A classroom" in docs/clusters.md, which shows the teacher's command and the one that it prints
+// for the students.
 func testClassroom(t *testing.T, teacher, student *machine) {
 	_, section, _ := strings.Cut(readRepoFile(t, "docs/clusters.md"), "\n## A classroom\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -199,7 +197,7 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	}
 	join := strings.ReplaceAll(commands[1][1], "192.168.1.5", teacher.net.ip(teacher.name))
 	teacher.open("\non another machine: parking "+join+"\n", strings.Fields(commands[0][1])...)
-	// Two students press Enter at the same moment, and their nodes must not take the same name.
+	// Two students who start at the same moment must get different names.
 	var students sync.WaitGroup
 	for range 2 {
 		students.Go(func() { student.open("\njoined ", strings.Fields(join)...) })
@@ -209,7 +207,7 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	if !regexp.MustCompile(`(?m)^ (gary|harry) +` + regexp.QuoteMeta(student.net.ip(student.name)) + `:7946 +alive`).MatchString(out) {
 		t.Error("no student has joined at port 7946, for which the page opens the firewalls")
 	}
-	// A name stays with its computer after its node has left.
+	// A name stays reserved for its computer after the node leaves.
 	for _, start := range []struct {
 		at   *machine
 		name string
@@ -220,11 +218,11 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	}
 }
 
-// open starts a node as a user does who types nothing afterwards, and waits until the node prints the given text. The
-// function text returns everything that the node has printed.
+// open starts an interactive node, leaves it idle at its prompt and waits for it to print want. text returns its output
+// so far.
 func (m *machine) open(want string, args ...string) (text func() string) {
 	c := m.command(args...)
-	if _, err := c.StdinPipe(); err != nil { // stays open
+	if _, err := c.StdinPipe(); err != nil { // keep stdin open
 		m.t.Fatal(err)
 	}
 	p := testkit.Start(m.t, c)
@@ -232,7 +230,8 @@ func (m *machine) open(want string, args ...string) (text func() string) {
 	return p.Log.String
 }
 
-// awaitText waits until a node on this machine has printed the text want. It reports whether that happened in time.
+// awaitText waits up to hostTimeout for printed to contain want, and reports whether it did. A timeout fails the test
+// without stopping it.
 func (m *machine) awaitText(printed func() string, want string) bool {
 	m.t.Helper()
 	hasPrinted := testkit.Poll(hostTimeout, func() bool { return strings.Contains(printed(), want) })

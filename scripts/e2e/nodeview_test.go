@@ -15,14 +15,14 @@ import (
 	"parking/lot"
 )
 
-// nodeView runs commands on one node, to find out what this node knows about the cluster.
+// A nodeView queries one node for its view of the cluster, wherever that node runs.
 type nodeView struct {
 	t    testing.TB
 	name string
-	run  func(line string, out io.Writer) error // runs a command on the node, and writes the answer as JSON to out
+	run  func(line string, out io.Writer) error // runs a command and writes its JSON answer to out
 }
 
-// ask runs a command on the node. If answer is not nil, ask decodes the JSON answer into it.
+// ask runs a command and, unless answer is nil, decodes the result into it.
 func (v *nodeView) ask(line string, answer any) error {
 	var out bytes.Buffer
 	if err := v.run(line, &out); err != nil {
@@ -34,7 +34,6 @@ func (v *nodeView) ask(line string, answer any) error {
 	return json.Unmarshal(out.Bytes(), answer)
 }
 
-// mustRun runs a command on the node. The command must succeed.
 func (v *nodeView) mustRun(line string) {
 	v.t.Helper()
 	if err := v.ask(line, nil); err != nil {
@@ -52,8 +51,7 @@ func (v *nodeView) outcome(line string) string {
 	return string(lot.CodeOf(err))
 }
 
-// get runs a command and decodes the JSON answer into answer. If the command fails, it reports an error, but the test
-// continues.
+// get is like ask, but an error fails the test without stopping it.
 func (v *nodeView) get(line string, answer any) {
 	v.t.Helper()
 	if err := v.ask(line, answer); err != nil {
@@ -61,7 +59,7 @@ func (v *nodeView) get(line string, answer any) {
 	}
 }
 
-// aliveNodes returns the names of all nodes that this node lists as alive.
+// aliveNodes returns the members that the node considers alive, separated by spaces.
 func (v *nodeView) aliveNodes() string {
 	var all struct {
 		Members []struct{ Name, Status string }
@@ -76,8 +74,8 @@ func (v *nodeView) aliveNodes() string {
 	return strings.Join(alive, " ")
 }
 
-// gateOwners returns the owners of all gates, as this node sees them, in the order of the gates. A "!" after an owner
-// means that the gate does not run on exactly one node.
+// gateOwners returns each gate's owner in gate order, as in "larry gary+harry! gary". A "!" marks a gate that isn't
+// running on exactly one node.
 func (v *nodeView) gateOwners() string {
 	var all struct {
 		Gates []struct {
@@ -97,7 +95,6 @@ func (v *nodeView) gateOwners() string {
 	return strings.Join(on, " ")
 }
 
-// readAnswer is the answer to the command read.
 type readAnswer struct {
 	Digest   string
 	Vehicles []struct {
@@ -114,12 +111,10 @@ func (v *nodeView) read() (r readAnswer) {
 
 func (v *nodeView) digest() string { return v.read().Digest }
 
-// unknownPrefix is the start of the plates of vehicles that may or may not be in the lot, because a fault can
-// interrupt the command that records them.
+// unknownPrefix marks plates that may or may not be in the lot, because a fault can interrupt their entry.
 const unknownPrefix = "MAYBE"
 
-// plates returns the plates that the node lists. A number after a plate is the number of its conflicts. Plates that
-// begin with unknownPrefix are not included.
+// plates returns the node's plates, except those with unknownPrefix. A suffix such as "+1" counts a vehicle's conflicts.
 func (v *nodeView) plates() string {
 	var plates []string
 	for _, vehicle := range v.read().Vehicles {
@@ -133,7 +128,6 @@ func (v *nodeView) plates() string {
 	return strings.Join(plates, " ")
 }
 
-// unknownPlates returns the node's plates that begin with unknownPrefix.
 func (v *nodeView) unknownPlates() (plates []string) {
 	for _, vehicle := range v.read().Vehicles {
 		if strings.HasPrefix(vehicle.Plate, unknownPrefix) {
@@ -143,8 +137,8 @@ func (v *nodeView) unknownPlates() (plates []string) {
 	return plates
 }
 
-// agree reports whether the nodes have the same state and name the same owner for each gate. Each node must list
-// exactly these nodes as alive. agree asks all nodes at the same time.
+// agree reports whether the nodes have equal digests, see the same single owner for each gate, and list exactly each
+// other as alive. It queries them concurrently.
 func agree(all []*nodeView) bool {
 	var names []string
 	for _, v := range all {
@@ -161,7 +155,6 @@ func agree(all []*nodeView) bool {
 		!slices.ContainsFunc(answers, func(other [3]string) bool { return other != answers[0] })
 }
 
-// equalStates reports whether the nodes have the same state.
 func equalStates(all []*nodeView) bool {
 	want := all[0].digest()
 	return !slices.ContainsFunc(all[1:], func(v *nodeView) bool { return v.digest() != want })

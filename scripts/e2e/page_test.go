@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The live page shows what really happens on three nodes. The test opens the pages of two nodes. Each step changes
-// something, and then compares what both pages show with the nodes' own answers.
+// The live page must show what really happens in the cluster. Two of the three nodes have their page open, and the
+// steps build on one another.
 func TestPage(t *testing.T) {
 	t.Parallel()
 	c := newPageTest(t, "crdt")
@@ -36,7 +36,6 @@ func TestPage(t *testing.T) {
 	c.step("the serving node dies", c.testServerDeath)
 }
 
-// testChanges makes changes of each kind at different nodes.
 func (c *pageTest) testChanges() {
 	c.awaitLots(c.everywhere(""))
 	for _, x := range []struct {
@@ -54,7 +53,7 @@ func (c *pageTest) testChanges() {
 	}
 }
 
-// testPartition fills the lot on both sides of a partition. Each side serves one of the pages.
+// testPartition fills the lot on both sides of a partition, with a page open on each side.
 func (c *pageTest) testPartition() {
 	c.larry.mustReach("partition larry | gary harry")
 	for _, plate := range []string{"L 1", "L 2", "TWICE"} {
@@ -72,21 +71,20 @@ func (c *pageTest) testPartition() {
 	}
 }
 
-// testHeal checks that the pages show the consequences of the partition: an overfull lot, and a vehicle that came in
-// twice.
+// testHeal checks that the pages show the partition's damage: an overfull lot, and a vehicle that entered twice.
 func (c *pageTest) testHeal() {
 	c.gary.mustReach("heal")
 	c.awaitLots(c.everywhere("ABC 123, G 1, H 1, L 1, L 2, TWICE"))
 	for _, p := range c.tabs {
 		p.await("each lot has too many vehicles", "observer.nodes().every(node => node.count === '6 vehicles in 4 spaces')")
-		// The page may show a later headline now.
+		// A newer headline may already have replaced it.
 		p.stepBackTo("the headline names the vehicle that came in twice", `observer.headline().includes('TWICE')`)
 	}
 }
 
-// testDeath kills harry.
+// testDeath kills harry, and checks that the pages show its gate failing over.
 func (c *pageTest) testDeath() {
-	// The command fails if harry has the gate already, or if another node moves it at this moment.
+	// The move fails if harry already has the gate, or if another node is moving it.
 	for end := time.Now().Add(testkit.Patience); !strings.HasSuffix(c.larry.gateOwners(), " harry") && time.Now().Before(end); {
 		_ = c.larry.ask("gate 4 move harry", nil)
 	}

@@ -12,28 +12,28 @@ import (
 	"parking/node/lab/watch"
 )
 
-// An arrow is a message, as a page draws it.
+// An arrow is a message as drawn on the page.
 type arrow struct {
 	From, To   string
-	Start, End float64 // in milliseconds since 1970
+	Start, End float64 // Unix milliseconds
 	Dots       []string
 }
 
-// A record says since when each node had each change, and when links were cut, according to the events of a page.
+// A record holds when each node got each change and when links were cut, as reconstructed from a page's events.
 type record struct {
-	made  map[string]bool // the changes that were made while the page was open, by dot
+	made  map[string]bool // dots of the changes made while the page was open
 	had   map[[2]string]float64
-	since map[string]float64 // when each cut link was cut
+	since map[string]float64 // start time of each cut still in effect
 	cuts  []cut
 }
 
-// A cut is the time during which a link delivers nothing.
+// A cut is a period during which a link delivers nothing.
 type cut struct {
 	link     string // as in larry>gary
 	from, to float64
 }
 
-// roundingError is the greatest rounding error of a time in a JavaScript number, in milliseconds.
+// roundingError bounds the error, in milliseconds, of a timestamp held in a JavaScript number.
 const roundingError = 0.001
 
 func newRecord(events []watch.Event) *record {
@@ -63,7 +63,7 @@ func newRecord(events []watch.Event) *record {
 				r.cuts = append(r.cuts, cut{link, r.since[link], at})
 				delete(r.since, link)
 			}
-			delete(faults, e.ID) // if the page connects again, it can get this event again
+			delete(faults, e.ID) // a reconnecting page may get this event again
 		}
 	}
 	for link, at := range r.since {
@@ -72,14 +72,14 @@ func newRecord(events []watch.Event) *record {
 	return r
 }
 
-// receive records that a node has a change, unless the node had it before.
+// receive records when node first got a change.
 func (r *record) receive(node, dot string, at float64) {
 	if _, ok := r.had[[2]string{node, dot}]; !ok {
 		r.had[[2]string{node, dot}] = at
 	}
 }
 
-// expand returns the single dots of ranges such as larry/5677abcd:100-102.
+// expand lists the individual dots in ranges such as "larry/5677abcd:100-102".
 func expand(ranges []string) (dots []string) {
 	for _, text := range ranges {
 		i := strings.LastIndexByte(text, ':') + 1
@@ -112,7 +112,7 @@ func (r *record) problem(a arrow) string {
 	return ""
 }
 
-// testDetour cuts one link. A change of larry still reaches gary, because harry passes it on.
+// testDetour checks that changes still get from larry to gary, by way of harry, when the link between them is cut.
 func (c *pageTest) testDetour() {
 	c.larry.mustReach("link larry<>gary cut")
 	c.larry.mustRun(`track_entry "DETOUR" 1`)
@@ -122,7 +122,7 @@ func (c *pageTest) testDetour() {
 	c.awaitLots(c.everywhere("ABC 123"))
 }
 
-// testArrows checks that no page has drawn a message that cannot have been sent.
+// testArrows checks that no page has drawn an impossible message.
 func (c *pageTest) testArrows() {
 	for _, p := range c.tabs {
 		r := newRecord(evaluate[[]watch.Event](p, "observer.events"))

@@ -20,12 +20,11 @@ import (
 type pageNode struct {
 	nodeView
 	*process.Node
-	address string // of the page, with its key
+	address string // the page's URL, including its key
 }
 
-// mustRun runs a command on the node until it succeeds. On a busy machine, another node may not answer in time, or a
-// gate may be on its way to another node. Then the answer has the code unreachable or unknown, and mustRun tries
-// again. For any other error, the test fails.
+// mustRun runs a command until it succeeds. On a busy machine a peer may time out or a gate may be moving, so it
+// retries "unreachable" and "unknown" errors, for up to testkit.Patience. Other errors fail the test.
 func (n *pageNode) mustRun(line string) {
 	n.t.Helper()
 	mayBeDone := false
@@ -35,7 +34,7 @@ func (n *pageNode) mustRun(line string) {
 		case "ok":
 			return
 		case lot.Present, lot.Absent:
-			if mayBeDone { // an earlier request has moved the vehicle, but its answer came too late
+			if mayBeDone { // an earlier attempt took effect, but its answer came too late
 				return
 			}
 		case lot.Unreachable, lot.Unknown:
@@ -48,8 +47,8 @@ func (n *pageNode) mustRun(line string) {
 	}
 }
 
-// mustReach runs a command that injects or removes faults, until it has reached all nodes. On a busy machine, a node
-// may not answer in time. Then the command succeeds with a warning, and the fault is in force on some nodes only.
+// mustReach repeats a fault command until it reaches every node. On a busy machine a node may time out, in which case
+// the command succeeds with a warning but is only partly applied.
 func (n *pageNode) mustReach(line string) {
 	n.t.Helper()
 	for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) {
@@ -68,18 +67,17 @@ func (n *pageNode) mustReach(line string) {
 	}
 }
 
-// startPageNodes starts nodes with the given --ledger. They share a lot with four spaces.
+// startPageNodes starts a cluster with the given ledger and a lot of four spaces.
 func startPageNodes(t testing.TB, ledger string, names ...string) (all []*pageNode) {
 	t.Helper()
 	start := openPageGroup(t, ledger)
-	for _, name := range names { // one after the other, so that their order on the page is known
+	for _, name := range names { // one at a time, to fix their order on the page
 		all = append(all, start(name))
 	}
 	return all
 }
 
-// openPageGroup returns a function that starts a node. All nodes that it starts have the given --ledger, and share a lot
-// with four spaces.
+// openPageGroup is like startPageNodes, but returns a function that starts one node per call.
 func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNode) {
 	t.Helper()
 	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Temp: "/tmp"})
@@ -114,11 +112,11 @@ func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNo
 	}
 }
 
-// A pageTest is a cluster of three nodes, and two live pages.
+// A pageTest is a three-node cluster with two live pages open.
 type pageTest struct {
 	t                  *testing.T
 	larry, gary, harry *pageNode
-	tabs               []*tab // larry's page and gary's page
+	tabs               []*tab // larry's and gary's
 	moments            []moment
 }
 
@@ -134,7 +132,7 @@ func newPageTest(t *testing.T, ledger string) *pageTest {
 
 func (c *pageTest) nodes() []*pageNode { return []*pageNode{c.larry, c.gary, c.harry} }
 
-// step runs a part of the test. If it fails, the test ends, because later parts need the state that it leaves.
+// step runs play as a subtest. A failure stops the whole test, since each step builds on the last.
 func (c *pageTest) step(name string, play func()) {
 	c.t.Helper()
 	if !c.t.Run(name, func(t *testing.T) {
@@ -150,26 +148,25 @@ func (c *pageTest) step(name string, play func()) {
 	}
 }
 
-// A moment has what a page showed when this agreed with the nodes' answers. testHistory goes back to it later.
+// A moment is a snapshot of a page, taken when it matched the nodes. testHistory revisits it.
 type moment struct {
 	tab      *tab
-	position float64 // of the latest event, on the page's time scale
+	position float64 // of the latest event, on the page's timeline
 	nodes    map[string]shownNode
 }
 
-// A shownNode is what a page shows about a node.
 type shownNode struct {
 	Name     string
 	State    string
 	IsDead   bool
 	Gates    []int
 	Digest   string
-	Count    string   // how many vehicles are in its lot, in words
-	Vehicles []string // the plates in its lot
-	Marked   []string // the plates that the page marks, because not all nodes have them
+	Count    string   // such as "6 vehicles in 4 spaces"
+	Vehicles []string // plates
+	Marked   []string // plates highlighted because some nodes don't have them
 }
 
-// moment returns what the page shows about each node at its latest event.
+// moment returns what the page shows as of its latest event.
 func (p *tab) moment() moment {
 	p.t.Helper()
 	now := evaluate[struct {
@@ -179,7 +176,6 @@ func (p *tab) moment() moment {
 	return moment{p, now.Position, byName(now.Nodes)}
 }
 
-// nodes returns what the page shows about each node.
 func (p *tab) nodes() map[string]shownNode {
 	p.t.Helper()
 	return byName(evaluate[[]shownNode](p, "observer.nodes()"))
@@ -193,7 +189,8 @@ func byName(nodes []shownNode) map[string]shownNode {
 	return all
 }
 
-// awaitLots waits until each page shows the given plates for each node, and the digest that the node itself answers.
+// awaitLots waits until every page shows the wanted plates for each node, and the same digest as the node itself. It
+// records that state in c.moments.
 func (c *pageTest) awaitLots(want map[*pageNode]string) {
 	c.larry.t.Helper()
 	var problem string
@@ -219,9 +216,9 @@ func (c *pageTest) compareLots(want map[*pageNode]string) (problem string) {
 			}
 		}
 	}
-	for n := range want { // asks the nodes last, because the pages also show the command for it
+	for n := range want { // query the nodes last, since "read" itself shows up on the pages
 		var own readAnswer
-		if err := n.ask("read", &own); err != nil { // with the ledger raft, a node without a leader cannot answer
+		if err := n.ask("read", &own); err != nil { // under Raft, reads fail while there is no leader
 			return fmt.Sprintf("%s> read: %v", n.Name, err)
 		}
 		for _, m := range now {
@@ -234,7 +231,7 @@ func (c *pageTest) compareLots(want map[*pageNode]string) (problem string) {
 	return ""
 }
 
-// everywhere returns the same plates for all nodes.
+// everywhere returns an argument for awaitLots that expects the same plates on all nodes.
 func (c *pageTest) everywhere(plates string) map[*pageNode]string {
 	return map[*pageNode]string{c.larry: plates, c.gary: plates, c.harry: plates}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// windowSizes are the sizes of the browser's window for which the page must work, from a phone to a projector.
+// windowSizes are the viewports that the page must support, from a phone to a projector.
 var windowSizes = [][2]int64{{400, 800}, {768, 1024}, {1024, 768}, {1280, 720}, {1366, 768}, {1440, 900}, {1920, 1080}, {2560, 1440}}
 
-// The live page has a good layout at each size of the window, while nodes come and go and the network breaks.
+// The live page must stay readable and usable at every window size, through joins, a partition and a crash.
 func TestPageLayout(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -37,7 +37,7 @@ func TestPageLayout(t *testing.T) {
 			harry.mustReach("partition larry | gary harry")
 			for _, plate := range []string{"2FAST4U", "HARRY 1"} {
 				harry.mustRun(fmt.Sprintf("track_entry %q 2", plate))
-				larry.outcome(fmt.Sprintf("track_entry %q 1", strings.Replace(plate, "HARRY", "LARRY", 1))) // raft refuses it
+				larry.outcome(fmt.Sprintf("track_entry %q 1", strings.Replace(plate, "HARRY", "LARRY", 1))) // refused under Raft
 			}
 			p.await("harry has four vehicles", "observer.node('harry').vehicles.length === 4")
 			p.await("larry misses the others", "!['running', 'follows gary', 'follows harry'].includes(observer.node('larry').state)")
@@ -59,7 +59,8 @@ func TestPageLayout(t *testing.T) {
 	}
 }
 
-// At each size of the window, people can read why a step of a session has failed, see the picture, and play the next step.
+// At every window size, viewers of a session must be able to see the diagram, the reason a step failed, and the
+// controls for the next step without scrolling.
 func TestLayoutOfShow(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)
@@ -86,7 +87,7 @@ func TestLayoutOfShow(t *testing.T) {
 	p.wantClean()
 }
 
-// resize sets the size of the window, and waits until the page has adapted to it.
+// resize sets the window size and waits for the page to redraw.
 func (p *tab) resize(size [2]int64) {
 	p.t.Helper()
 	p.do(chromedp.EmulateViewport(size[0], size[1]))
@@ -95,8 +96,8 @@ func (p *tab) resize(size [2]int64) {
 	evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
 }
 
-// checkLayout checks at each size of the window that nothing lies on the buttons of the page and that all texts fit, and
-// then the page's accessibility.
+// checkLayout checks that, at every window size, all lots are on screen, no button is covered and no text is cut off.
+// It then checks accessibility.
 func (p *tab) checkLayout(situation string) {
 	p.t.Helper()
 	for _, size := range windowSizes {
@@ -114,8 +115,7 @@ func (p *tab) checkLayout(situation string) {
 	p.checkAccessibility(situation)
 }
 
-// loadAxe loads axe-core into the page. The environment variable AXE_CORE is the path of its file axe.min.js. Without this
-// variable, loadAxe returns false, and the test leaves the check out.
+// loadAxe injects axe-core into the page from the axe.min.js at $AXE_CORE. It returns false if the variable is unset.
 func (p *tab) loadAxe() bool {
 	p.t.Helper()
 	file := os.Getenv("AXE_CORE")
@@ -133,7 +133,7 @@ func (p *tab) loadAxe() bool {
 	return true
 }
 
-// checkAccessibility checks the page with axe-core, in the dark and in the light theme.
+// checkAccessibility runs axe-core, if available, in both themes.
 func (p *tab) checkAccessibility(situation string) {
 	p.t.Helper()
 	if !p.loadAxe() {

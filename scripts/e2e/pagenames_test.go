@@ -9,7 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// The page keeps the end of each name. Digits and hyphens at either end are what a right-to-left box would reorder.
+// When the page truncates a node's name, the end must stay readable. These names have digits and hyphens at their ends,
+// which a right-to-left box would reorder.
 func TestPageKeepsEndsOfNames(t *testing.T) {
 	t.Parallel()
 	const unbreakable = "workshopeucentralparkingnumber00"

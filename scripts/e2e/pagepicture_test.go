@@ -21,8 +21,8 @@ import (
 
 var picture = flag.Bool("picture", false, "take the pictures of the live page in docs/page.md again")
 
-// docs/page.md shows the live page in the dark and in the light theme. After a change to the look of the page, take the
-// pictures again. This command starts three real nodes and Chromium:
+// docs/page.md must show same-sized screenshots of the live page in both themes. After changing how the page looks,
+// retake them with this command, which starts three real nodes and Chromium:
 //
 //	go test -tags long -run TestManualShowsPage ./scripts/e2e -picture
 func TestManualShowsPage(t *testing.T) {
@@ -48,7 +48,7 @@ func TestManualShowsPage(t *testing.T) {
 	}
 }
 
-// takePictures plays a scene in which a partition keeps a message from one of three nodes.
+// takePictures stages a partition that cuts larry off, and saves a screenshot in each theme.
 func takePictures(t *testing.T) {
 	browser := startBrowser(t)
 	nodes := startPageNodes(t, "crdt", "larry", "gary", "harry")
@@ -59,7 +59,7 @@ func takePictures(t *testing.T) {
 		{"harry", "gate 2 move gary", "observer.gates()[1] === 'gary'"},
 		{"harry", "gate 3 move harry", "observer.gates()[2] === 'harry'"},
 		{"gary", `gate 2 enter "KLM 42"`, "observer.node('larry').vehicles.length === 2"},
-		// The next steps follow each other quickly, so that no node counts a node on the other side as failed yet.
+		// The remaining steps run back to back, before failure detection notices the partition.
 		{"harry", "partition larry | gary harry", "true"},
 		{"harry", `gate 3 enter "ZEBRA 7"`, "true"},
 		{"larry", `gate 1 enter "THX 1138"`, "observer.node('larry').vehicles.length === 3 && observer.node('gary').vehicles.length === 3"},
@@ -69,7 +69,7 @@ func takePictures(t *testing.T) {
 	}
 	evaluate[any](p, "parking.zoom = 1.5")
 	p.await("the last lost message is in view", "parking.position - parking.history.drops.at(-1).x > 45")
-	// The page stands still, so that both pictures show the same moment.
+	// Freeze the page, so that both screenshots show the same moment.
 	evaluate[any](p, "now = Date.now(), Date.now = () => now, parking.add = parking.frame = () => 0")
 	shots := make(map[string][]byte)
 	for _, theme := range []string{"dark", "light"} {

@@ -13,8 +13,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// With --ledger raft, the live page shows how three nodes agree: an entry waits for a majority, and the nodes elect a
-// leader.
+// Under Raft, the live page must show entries waiting for a majority, the nodes' logs, and leader elections.
 func TestPageRaft(t *testing.T) {
 	t.Parallel()
 	c := newPageTest(t, "raft")
@@ -29,7 +28,7 @@ func TestPageRaft(t *testing.T) {
 	c.step("the leader dies", c.testElection)
 }
 
-// leader returns the leader that a node follows, and its term.
+// leader returns the current leader and term, according to n.
 func (n *pageNode) leader() (l *leadership) {
 	n.t.Helper()
 	l = new(leadership)
@@ -42,7 +41,7 @@ type leadership struct {
 	Term   int
 }
 
-// split waits until a node leads, and returns this node and the other two.
+// split waits for a leader, and returns it and the other two nodes.
 func (c *pageTest) split() (leader *pageNode, others []*pageNode) {
 	c.larry.t.Helper()
 	var i int
@@ -53,7 +52,7 @@ func (c *pageTest) split() (leader *pageNode, others []*pageNode) {
 	return c.nodes()[i], slices.Delete(c.nodes(), i, i+1)
 }
 
-// A request is what a page shows about a request in the log of one node.
+// A request is an entry in one node's Raft log, as the page shows it.
 type request struct {
 	Node          string
 	Index         int
@@ -61,12 +60,12 @@ type request struct {
 	Outcome       string
 }
 
-// testCommit lets a vehicle in. No node may treat the entry as committed before two nodes have it in their logs.
+// testCommit checks that no node is shown committing an entry before two nodes have stored it.
 func (c *pageTest) testCommit() {
 	c.gary.mustRun(`track_entry "ABC 123" 2`)
 	c.awaitLots(c.everywhere("ABC 123"))
 	for _, p := range c.tabs {
-		// On a busy machine, the page may not hear a node while the entry waits there. Then another vehicle comes in.
+		// On a busy machine, the page may miss a node's report of the pending entry. If so, try another vehicle.
 		plate := "ABC 123"
 		for i, end := 1, time.Now().Add(testkit.Patience); !p.showsMajority(plate); i++ {
 			if time.Now().After(end) {
@@ -81,19 +80,19 @@ func (c *pageTest) testCommit() {
 	}
 }
 
-// showsMajority reports whether the page shows that a request for a plate waited on all three nodes. It checks that the
-// wait ended nowhere before the second node had the request.
+// showsMajority reports whether the page saw the request for plate pending on all three nodes. If so, it also checks
+// that none committed it before the second had stored it.
 func (p *tab) showsMajority(plate string) (found bool) {
 	p.t.Helper()
 	p.await("the request for "+plate+" waits nowhere", fmt.Sprintf("observer.requests(%q).every(r => r.ended)", plate))
-	requests := make(map[int][]request) // by index: on a busy machine, gary may need to send its request again
+	requests := make(map[int][]request) // by log index, since gary may have to resend on a busy machine
 	for _, r := range evaluate[[]request](p, fmt.Sprintf("observer.requests(%q)", plate)) {
 		if r.Outcome == "committed" {
 			requests[r.Index] = append(requests[r.Index], r)
 		}
 	}
 	for _, all := range requests {
-		if len(all) < 3 { // the node that is missing may belong to the majority
+		if len(all) < 3 { // the missing node may have been part of the majority
 			continue
 		}
 		found = true
@@ -107,10 +106,10 @@ func (p *tab) showsMajority(plate string) (found bool) {
 	return found
 }
 
-// testMinority cuts the leader off. For a moment the leader still stores requests, but a new leader replaces them.
+// testMinority isolates the leader, which briefly keeps appending requests. The pages must show a new leader replacing them.
 func (c *pageTest) testMinority() {
 	var leader *pageNode
-	// On a busy machine, the leader may step down before the request comes. Then the test cuts a leader off again.
+	// On a busy machine, the leader may step down before the request arrives. If so, start over.
 	for outcome := ""; outcome != string(lot.Unknown); {
 		var others []*pageNode
 		leader, others = c.split()
@@ -125,7 +124,7 @@ func (c *pageTest) testMinority() {
 			}
 			late := ""
 			for end := time.Now().Add(testkit.Patience); late != string(lot.Unreachable) && time.Now().Before(end); {
-				late = leader.outcome(`track_entry "LATE" 1`) // the leader can take a moment to notice that it has no majority
+				late = leader.outcome(`track_entry "LATE" 1`) // the leader may take a moment to notice that it has lost quorum
 			}
 			if late != string(lot.Unreachable) {
 				leader.t.Errorf("without a majority, %s answers %q", leader.Name, late)
@@ -141,7 +140,7 @@ func (c *pageTest) testMinority() {
 	}
 }
 
-// testLogs lets one viewer choose the logs, which the nodes have not reported so far, and then the vehicles again.
+// testLogs switches one page to the Raft logs and back. Nodes must not report their logs until a viewer asks.
 func (c *pageTest) testLogs() {
 	p := c.tabs[0]
 	p.await("no event has had a tail", `observer.events.every(e => e.kind !== 'group' || !e.group.tail)`)
@@ -153,7 +152,7 @@ func (c *pageTest) testLogs() {
 	c.awaitLots(c.everywhere(""))
 }
 
-// testElection kills the leader. One of the other nodes gets the vote of the third, and leads.
+// testElection kills the leader, and checks that the surviving pages show the vote and its winner.
 func (c *pageTest) testElection() {
 	leader, others := c.split()
 	before := leader.leader().Term
@@ -164,7 +163,7 @@ func (c *pageTest) testElection() {
 		}
 		var now *leadership
 		var voter string
-		for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) { // there can be more than one election
+		for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) { // it may take several elections
 			now, voter = others[0].leader(), others[0].Name
 			if now.Leader == voter {
 				voter = others[1].Name

@@ -15,11 +15,11 @@ import (
 
 const (
 	eventsInView = 1000
-	frames       = 20 // in one call of drawFrames
+	frames       = 20 // per call of drawFrames
 )
 
-// The live page draws a frame with 1,000 events in view with little work. The test counts this work, because its time
-// depends on the machine. The limits leave little room; before you raise one, see in BenchmarkFrame what the work costs.
+// Drawing a frame with 1,000 events in view must stay cheap. The test counts operations because timings depend on the
+// machine. The limits are tight; before raising one, check the real cost with BenchmarkFrame.
 func TestPageFrameWork(t *testing.T) {
 	t.Parallel()
 	p := openBusyPage(t,
@@ -34,7 +34,7 @@ func TestPageFrameWork(t *testing.T) {
 	for _, x := range []struct {
 		what        string
 		total       float64
-		least, most float64 // in a frame
+		least, most float64 // per frame
 	}{
 		{"blocks of JavaScript", p.takeBlocks(), eventsInView, 115_000},
 		{"calls of the canvas", evaluate[float64](p, "observer.canvasCalls"), eventsInView, 18_000},
@@ -49,11 +49,10 @@ func TestPageFrameWork(t *testing.T) {
 	}
 }
 
-// BenchmarkFrame measures the processor time in which the live page draws a frame with 1,000 events in view. A screen
-// with 60 Hz leaves it 16 ms.
+// BenchmarkFrame measures the CPU time to draw a frame with 1,000 events in view. At 60 Hz, the budget is 16 ms.
 func BenchmarkFrame(b *testing.B) {
 	p := openBusyPage(b, call(performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks}))
-	const seconds = "DevToolsCommandDuration" // of all scripts that the benchmark has run in the page
+	const seconds = "DevToolsCommandDuration" // total for all scripts that the benchmark has evaluated
 	before := p.metric(seconds)
 	for b.Loop() {
 		p.drawFrames()
@@ -62,8 +61,8 @@ func BenchmarkFrame(b *testing.B) {
 	b.ReportMetric((p.metric(seconds)-before)*1000/float64(b.N*frames), "ms/frame")
 }
 
-// openBusyPage runs the actions in a new tab, loads the live page of three nodes there, and fills it with events. It
-// draws the first frames, which also have to place all labels.
+// openBusyPage runs actions in a blank tab, then loads a three-node live page there and fills it with events. It draws
+// some warm-up frames, since the first ones also lay out the labels.
 func openBusyPage(t testing.TB, actions ...chromedp.Action[chromedp.Void]) *tab {
 	t.Helper()
 	browser := startBrowser(t)
@@ -81,7 +80,7 @@ func (p *tab) drawFrames() {
 	evaluate[any](p, fmt.Sprintf("observer.drawFrames(%d)", frames))
 }
 
-// metric returns one of the browser's counters for the page.
+// metric returns a DevTools performance metric.
 func (p *tab) metric(name string) float64 {
 	p.t.Helper()
 	result, err := chromedp.Call(p.ctx, performance.GetMetrics, cdp.Empty{})
@@ -97,7 +96,8 @@ func (p *tab) metric(name string) float64 {
 	return 0
 }
 
-// takeBlocks returns how many functions, branches and loop bodies the page's own scripts have run since the last call.
+// takeBlocks returns how many code blocks (functions, branches and loop bodies) the page's own scripts have executed
+// since the last call.
 func (p *tab) takeBlocks() (blocks float64) {
 	p.t.Helper()
 	coverage, err := chromedp.Call(p.ctx, profiler.TakePreciseCoverage, cdp.Empty{})
@@ -105,7 +105,7 @@ func (p *tab) takeBlocks() (blocks float64) {
 		p.t.Fatal(err)
 	}
 	for _, script := range coverage.Result {
-		if !strings.HasSuffix(script.URL, ".js") { // a script of the test
+		if !strings.HasSuffix(script.URL, ".js") { // injected by the test
 			continue
 		}
 		for _, function := range script.Functions {

@@ -15,8 +15,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// testMarkup lets vehicles in whose plates are HTML. The plates stay text on the page, and in the picture that it
-// saves.
+// testMarkup checks that plates containing HTML are escaped, both on the page and in the SVG that it saves.
 func (c *pageTest) testMarkup() {
 	const image, script = `"><img src=x>`, `<script>alert(1)`
 	for _, plate := range []string{image, script} {
@@ -27,7 +26,7 @@ func (c *pageTest) testMarkup() {
 		p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf("observer.click('larry', %q)", script)))
 		p.await("the headline has the plate as text", fmt.Sprintf("observer.headline().includes(%q)", script))
 		p.press(kb.Escape)
-		// The node refuses these plates, because they are too long. The page shows the command and the refusal.
+		// These plates are too long to be accepted, but the page still echoes the command and its error.
 		for _, plate := range []string{`<script>alert(1)</script>`, `"><img src=x onerror=alert(1)>`} {
 			line := "track_entry '" + plate + "' 1"
 			p.press("/", line, kb.Enter)
@@ -47,7 +46,7 @@ func (c *pageTest) testMarkup() {
 	c.awaitLots(c.everywhere("ABC 123"))
 }
 
-// parsePicture returns the texts and the names of the elements of an SVG picture.
+// parsePicture returns the text nodes and element names in an SVG document.
 func parsePicture(t testing.TB, picture string) (texts, elements []string) {
 	t.Helper()
 	for d := xml.NewDecoder(strings.NewReader(picture)); ; {
@@ -67,7 +66,7 @@ func parsePicture(t testing.TB, picture string) (texts, elements []string) {
 	}
 }
 
-// testHistory goes back to all moments that the test has seen. The pages show the same lots again.
+// testHistory rewinds to each moment that awaitLots recorded, and checks that the page shows the same lots as it did then.
 func (c *pageTest) testHistory() {
 	for _, m := range c.moments {
 		m.tab.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf("parking.go(%v)", m.position)))
@@ -85,7 +84,7 @@ func (c *pageTest) testHistory() {
 	}
 }
 
-// testKeyboard uses the page without a mouse.
+// testKeyboard checks that the page is usable without a mouse.
 func (c *pageTest) testKeyboard() {
 	p := c.tabs[0]
 	p.press("/", `track_entry "KEY 1" 1`, kb.Enter)
@@ -93,12 +92,12 @@ func (c *pageTest) testKeyboard() {
 	p.send(kb.ArrowUp)
 	p.await("the arrow key brings the command back", `document.activeElement.value === 'track_entry "KEY 1" 1'`)
 
-	p.send(kb.Escape) // closes the panel that opens if an answer has several lines
+	p.send(kb.Escape) // close the panel that a multi-line answer opens
 
-	// The tab key reaches everything that a mouse can press.
+	// Tab must reach everything clickable.
 	p.do(chromedp.Evaluate[chromedp.Void]("observer.forgetFocus()"))
 	missed := []string{"anything"}
-	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // the page can show another button meanwhile
+	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // new buttons may appear meanwhile
 		p.send(kb.Tab)
 		evaluate[bool](p, "observer.noteFocus()")
 		missed = evaluate[[]string](p, "observer.unfocused()")
@@ -117,7 +116,7 @@ func (c *pageTest) testKeyboard() {
 	p.await("the space bar stops the time", "parking.mode === 'still'")
 	p.press("l")
 	p.await("L returns to the present", "parking.mode === 'live'")
-	// The nodes may have made changes of their own since the vehicle came in.
+	// The nodes may have made changes of their own since the vehicle entered.
 	if !p.stepBack("parking.pointer.latestMark.plate === 'KEY 1'") {
 		p.t.Error("the page has no mark for KEY 1")
 	}
@@ -140,7 +139,7 @@ func (c *pageTest) testKeyboard() {
 	}
 }
 
-// testWidths checks that nothing is outside the window, on large and on small screens.
+// testWidths checks that nothing overflows the window, narrow or wide.
 func (c *pageTest) testWidths() {
 	p := c.tabs[0]
 	for _, width := range []int64{400, 1024, 1440} {
@@ -149,7 +148,7 @@ func (c *pageTest) testWidths() {
 	}
 }
 
-// testReload loads the pages again. The cookie replaces the key in the address.
+// testReload checks that the pages survive a reload, with a browser cookie standing in for the key in the URL.
 func (c *pageTest) testReload() {
 	for _, p := range c.tabs {
 		p.do(chromedp.Reload())
@@ -161,8 +160,8 @@ func (c *pageTest) testReload() {
 	c.awaitLots(map[*pageNode]string{c.larry: "ABC 123, G 1, H 1, KEY 1, L 1, L 2, TWICE", c.gary: "ABC 123, G 1, H 1, KEY 1, L 1, L 2, TWICE"})
 }
 
-// testServerDeath kills gary, whose page is open. Another node takes the page over. So the same page shows the death,
-// and keeps what it knows.
+// testServerDeath kills gary while its page is open. Another node must take over serving it, so that the same tab shows
+// the death and keeps its history.
 func (c *pageTest) testServerDeath() {
 	p := c.tabs[1]
 	c.larry.mustRun(`track_exit "G 1" 1`)
@@ -174,8 +173,8 @@ func (c *pageTest) testServerDeath() {
 	c.awaitLots(map[*pageNode]string{c.larry: "ABC 123, KEY 1, L 1, L 2, TWICE"})
 }
 
-// testSilentServer pauses gary, whose page is open. No other node can take the port over. So the page says that gary
-// does not answer, and links to the page of larry.
+// testSilentServer pauses gary while its page is open. A paused process keeps its port, so no node can take over. The
+// page must say that gary isn't responding, and link to larry's.
 func (c *pageTest) testSilentServer() {
 	p := c.tabs[1]
 	c.larry.mustRun("pause gary")

@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// --verdict and compare ask a node at the end of a session. They must not wait for one that the session has paused.
+// --verdict and "parking compare" query a node when the session ends. They must not hang on one that the session left paused.
 func TestVerdictWithPausedNodes(t *testing.T) {
 	testkit.NeedsLong(t, "a verdict waits for paused nodes")
 	t.Parallel()

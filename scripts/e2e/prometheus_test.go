@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Prometheus collects metrics from three nodes while they run commands. The metrics must agree with these commands. A
-// second cluster on the same host must not change the metrics.
+// The metrics that a real Prometheus scrapes from three nodes must match the commands they ran, and not be mixed up
+// with those of a second cluster on the same host.
 func TestPrometheus(t *testing.T) {
 	testkit.NeedsProgram(t, "prometheus", "--version")
 	testkit.NeedsProgram(t, "promtool", "--version")
@@ -53,14 +53,14 @@ func TestPrometheus(t *testing.T) {
 	p.wantAnswers(t, "metrics after all commands", map[string]float64{
 		`sum(parking_entries_total{cluster="parking"})`:                                                                    11,
 		`sum(parking_entries_total{cluster="other"})`:                                                                      1,
-		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="larry"}`:                         8, // two of them through larry's gates
+		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="larry"}`:                         8, // includes harry's two via larry's gates
 		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="harry"}`:                         0,
-		`sum(parking_vehicles{cluster="parking"})`:                                                                         27, // each node counts the same nine vehicles
+		`sum(parking_vehicles{cluster="parking"})`:                                                                         27, // nine vehicles on each of three nodes
 		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="accepted"})`:                                       2,
 		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="refused"})`:                                        1,
 		`sum(parking_refusals_total{cluster="parking",code="present"})`:                                                    1,
 		`sum(parking_refusals_total{cluster="parking",code="absent"})`:                                                     1,
-		`sum(parking_convergence_seconds_count{cluster="parking"})`:                                                        26, // each change is counted on the two other nodes
+		`sum(parking_convergence_seconds_count{cluster="parking"})`:                                                        26, // 13 changes, each seen by two peers
 		`sum(parking_convergence_seconds_count{cluster="other"})`:                                                          0,
 		`min(parking_members{cluster="parking",state="alive"})`:                                                            3,
 		`sum(parking_gates_here{cluster="parking"})`:                                                                       4,
@@ -81,9 +81,8 @@ func TestPrometheus(t *testing.T) {
 	}
 }
 
-// checkPageQueries runs the queries in docs/service.md. Each query must return one number for each of the two
-// clusters. The queries in the page cover the last minute. The test changes this to the last hour, because the test
-// may take longer than a minute.
+// checkPageQueries checks that each query in docs/service.md returns one plausible number per cluster. It widens their
+// range from a minute to an hour, since the test may take longer than a minute.
 func checkPageQueries(t *testing.T, p *prometheus) {
 	t.Helper()
 	blocks := regexp.MustCompile("(?s)```promql\n(.*?)\n```").FindAllStringSubmatch(readRepoFile(t, "docs/service.md"), -1)
@@ -106,8 +105,7 @@ func checkPageQueries(t *testing.T, p *prometheus) {
 	}
 }
 
-// checkAnswer returns "" if the numbers are a correct answer to the query. Otherwise it describes the correct answer.
-// The map got contains one number for each cluster.
+// checkAnswer returns "" if got, keyed by cluster, is a plausible result for query. Otherwise it describes what was expected.
 func checkAnswer(query string, got map[string]float64) (want string) {
 	v, one := got["parking"]
 	w, two := got["other"]
@@ -135,7 +133,7 @@ func checkAnswer(query string, got map[string]float64) (want string) {
 	return ""
 }
 
-// checkWithPromtool checks the format of a node's metrics with the program promtool.
+// checkWithPromtool lints a node's metrics.
 func checkWithPromtool(t *testing.T, n *serviceNode) {
 	t.Helper()
 	resp, err := http.Get("http://" + n.webAddr + "/metrics")

@@ -21,14 +21,13 @@ import (
 
 var consensusRounds = flag.Int("rounds", 1, "let TestRandomConsensus, TestRandomCrashes and TestFounding run this many clusters")
 
-// Each round starts three nodes with the ledger "raft" at the same instant. 16 users let vehicles in and out, while
-// nodes stop, lose links, and die. The nodes write down all answers, and the command verdict checks whether these fit
-// one order.
+// The Raft ledger must be linearizable. In each round, 16 users move vehicles in and out on three nodes while nodes are
+// paused, isolated, slowed or killed. "verdict" then checks the recorded history.
 func TestRandomConsensus(t *testing.T) {
 	runClusters(t, []string{"larry", "gary", "harry"}, nil, useAndDisturb)
 }
 
-// Five nodes that start at the same instant always found one group.
+// Five Raft nodes that start simultaneously must bootstrap a single group.
 func TestFounding(t *testing.T) {
 	runClusters(t, []string{"larry", "gary", "harry", "moe", "curly"}, nil, func(t *testing.T, ctx context.Context, _ *rand.Rand, _ *process.Group, nodes []*process.Node) {
 		for _, n := range nodes {
@@ -43,8 +42,8 @@ func TestFounding(t *testing.T) {
 	})
 }
 
-// Each round starts three nodes with --data. While 16 users let vehicles in and out, some or all nodes die at the same
-// instant, and start again. Then the command verdict checks the answers of all processes.
+// With --data, "verdict" must pass under both ledgers even if some or all of the three nodes are killed at once, under
+// load from 16 users, and restarted.
 func TestRandomCrashes(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -70,7 +69,7 @@ func useAndCrash(t *testing.T, ctx context.Context, r *rand.Rand, group *process
 			killed = killed[:1+r.IntN(len(killed))]
 		}
 		for _, n := range killed {
-			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // unlike n.Signal, this does not close the connections of the users first
+			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // unlike n.Signal, doesn't close the users' connections first
 		}
 		stop()
 		for _, n := range killed {
@@ -83,7 +82,7 @@ func useAndCrash(t *testing.T, ctx context.Context, r *rand.Rand, group *process
 	wantKept(t, ctx, group.Find(nodes[0].Name))
 }
 
-// wantKept waits until three nodes agree, and then fails the test unless they have kept their promises.
+// wantKept heals the cluster, waits for its three nodes to converge, and fails the test unless the verdict is "kept".
 func wantKept(t *testing.T, ctx context.Context, judge *process.Node) {
 	for _, line := range []string{"heal", "await members 3", "await converged", "read"} {
 		mustExec(t, ctx, judge, line)
@@ -95,10 +94,11 @@ func wantKept(t *testing.T, ctx context.Context, judge *process.Node) {
 	}
 }
 
-// A round uses one cluster.
+// A round runs a workload on one freshly started cluster.
 type round func(t *testing.T, ctx context.Context, r *rand.Rand, group *process.Group, nodes []*process.Node)
 
-// runClusters runs clusters, a few at a time. They have the ledger "raft", unless the flags choose another one.
+// runClusters calls play on as many clusters as -rounds asks for, a few at a time. The ledger is Raft unless flags
+// override it.
 func runClusters(t *testing.T, names, flags []string, play round) {
 	t.Parallel()
 	first := testkit.Seed(t)
@@ -117,7 +117,7 @@ func runClusters(t *testing.T, names, flags []string, play round) {
 	}
 }
 
-// openGroup returns an empty group of processes, which end with the test.
+// openGroup returns an empty group of node processes, which is closed when the test ends.
 func openGroup(t *testing.T, program, ledger string) *process.Group {
 	t.Helper()
 	group, err := process.Open(process.Config{Exe: program, Env: testkit.Env(t), Temp: testkit.ShortDir(t), Ledger: ledger})
@@ -145,7 +145,7 @@ func useAndDisturb(t *testing.T, ctx context.Context, r *rand.Rand, group *proce
 	wantKept(t, ctx, group.Find(nodes[0].Name))
 }
 
-// useNode types random commands at a node until ctx ends. The node may refuse them.
+// useNode sends random entries and exits to n until ctx is done, ignoring errors.
 func useNode(ctx context.Context, seed uint64, n *process.Node) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	for ctx.Err() == nil {
@@ -156,20 +156,20 @@ func useNode(ctx context.Context, seed uint64, n *process.Node) {
 			fmt.Sprintf("gate %d enter CAR%d", gate, plate),
 			fmt.Sprintf("gate %d exit CAR%d", gate, plate),
 		}[r.IntN(4)]
-		// The command has no time limit. It ends when it has an answer, or when the node is dead.
+		// Don't cancel a command in flight: let it run until it is answered or the node dies.
 		_ = n.Client.Exec(context.WithoutCancel(ctx), repl.Parse(line), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
 		time.Sleep(time.Duration(r.IntN(40)) * time.Millisecond)
 	}
 }
 
-// disturbNodes causes some faults, and then kills a node. Two dead nodes of three would end the lot.
+// disturbNodes injects two faults, then kills one node. Killing a second would lose quorum.
 func disturbNodes(t *testing.T, ctx context.Context, r *rand.Rand, nodes []*process.Node) (killed *process.Node) {
 	pause := func(most time.Duration) { time.Sleep(time.Duration(r.Int64N(int64(most)))) }
 	for range 2 {
 		pause(time.Second)
 		n, other := nodes[r.IntN(3)], nodes[r.IntN(3)]
 		switch r.IntN(3) {
-		case 0: // the node stands still, and its gates may move
+		case 0: // freeze the node, maybe long enough to lose its gates
 			_ = n.Signal(syscall.SIGSTOP)
 			pause(4 * time.Second)
 			_ = n.Signal(syscall.SIGCONT)

@@ -24,8 +24,8 @@ var (
 	pauseSeed   = flag.Uint64("pause-seed", 0, "the seed of the first cluster of TestRandomPauses (0: see testkit.Seed)")
 )
 
-// Users pause and resume real processes at random prompts, also across a partition, while nodes die, leave and start.
-// After each step, the test compares a model, what ps says about each process, and the answer to faults at each prompt.
+// A model of the pauses, the process states from ps, and every awake node's "faults" must agree after each random step.
+// The steps pause and resume real processes, even across a partition, while nodes die, leave and restart.
 func TestRandomPauses(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -49,18 +49,18 @@ func TestRandomPauses(t *testing.T) {
 
 var pauseNames = []string{"ann", "ben", "cay"}
 
-// A pauseCluster has real nodes, and a model of their pauses.
+// A pauseCluster is a cluster of real processes, with a model of which ones are paused.
 type pauseCluster struct {
 	t     *testing.T
 	env   []string
 	rand  *rand.Rand
-	nodes map[string]*pauseNode // those that run or are paused
+	nodes map[string]*pauseNode // running or paused
 }
 
 type pauseNode struct {
 	*testkit.Process
 	isPaused bool
-	pauser   *pauseNode // nil if the node has paused itself with the help of any other
+	pauser   *pauseNode // nil if the node asked an unknown neighbour to pause it
 }
 
 func (c *pauseCluster) pick(names []string) string { return names[c.rand.IntN(len(names))] }
@@ -92,13 +92,13 @@ func (c *pauseCluster) must(at, line string) {
 	}
 }
 
-// isStopped asks ps, which shares no code with the program.
+// isStopped uses ps, so as to share no code with the program under test.
 func (n *pauseNode) isStopped() bool {
 	out, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(n.Cmd.Process.Pid)).Output()
 	return strings.HasPrefix(strings.TrimSpace(string(out)), "T")
 }
 
-// check compares the model with the processes and with the lists.
+// check compares the model with the process states and with each awake node's "faults".
 func (c *pauseCluster) check() {
 	var want []string
 	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
@@ -124,7 +124,8 @@ func (c *pauseCluster) check() {
 	}
 }
 
-// pause pauses any node, also the one at whose prompt the user types. A node that is paused must be refused.
+// pause makes the node at pause a random node, possibly itself. That must be refused if the target is already paused,
+// or is the last one awake.
 func (c *pauseCluster) pause(at string) {
 	name := c.pick(slices.Sorted(maps.Keys(c.nodes)))
 	n := c.nodes[name]
@@ -141,13 +142,14 @@ func (c *pauseCluster) pause(at string) {
 	}
 	c.t.Logf("%s> pause %[1]s", at)
 	n.pauser = nil
-	cmd := exec.Command(parking, "attach", at, "-c", "pause "+name) // the node may stop before its answer has left
+	cmd := exec.Command(parking, "attach", at, "-c", "pause "+name) // don't wait: the node may stop before it can answer
 	cmd.Env = c.env
 	testkit.Start(c.t, cmd)
 	testkit.Await(c.t, "the pause of "+name, n.isStopped)
 }
 
-// pauseBriefly pauses another node for a while. If a third node runs, the first one may die meanwhile.
+// pauseBriefly pauses another node with a time limit, and checks that it resumes, but not early. If a third node is
+// awake, the pausing node may be killed in the meantime.
 func (c *pauseCluster) pauseBriefly(at string) {
 	const d = 400 * time.Millisecond
 	name := c.pick(c.awake())
@@ -165,7 +167,7 @@ func (c *pauseCluster) pauseBriefly(at string) {
 	}
 }
 
-// resume ends a pause by resume, by heal, or as the shell's fg does.
+// resume resumes a paused node with "resume", "heal" or SIGCONT, as the shell's fg would.
 func (c *pauseCluster) resume(at string) {
 	for _, name := range pauseNames {
 		n := c.nodes[name]
@@ -183,7 +185,7 @@ func (c *pauseCluster) resume(at string) {
 	}
 }
 
-// end ends another node: by kill-node, by kill -9, or by its leave.
+// end stops another node with "kill-node", SIGKILL or a graceful leave.
 func (c *pauseCluster) end(at string) {
 	name := c.pick(slices.Sorted(maps.Keys(c.nodes)))
 	n := c.nodes[name]
@@ -221,7 +223,7 @@ func (c *pauseCluster) restart(string) {
 	}
 }
 
-// cut isolates a node, and waits until it sees no other one.
+// cut isolates a node and waits until it sees no peers.
 func (c *pauseCluster) cut(at string) {
 	if len(c.nodes) == len(pauseNames) {
 		name := c.pick(c.awake())

@@ -24,8 +24,8 @@ var (
 	storyRounds = flag.Int("story-rounds", 0, "the number of random stories under each ledger")
 )
 
-// Users type random commands at simulated nodes, while nodes end and links fail. The story of this session must play.
-// Unless it says that timing decides, it must end with the same vehicles at each node.
+// The story of a random session on simulated nodes, with crashes and link faults, must replay without error. It must
+// also leave each node with the same vehicles, unless it warns that the outcome depends on timing.
 func TestRandomStories(t *testing.T) {
 	t.Parallel()
 	rounds := 2
@@ -40,7 +40,7 @@ func TestRandomStories(t *testing.T) {
 	})
 }
 
-// The same holds for real processes, which need about half a minute for each seed.
+// This is TestRandomStories with real processes, which take about half a minute per seed.
 func TestRandomStoriesOfProcesses(t *testing.T) {
 	t.Parallel()
 	if *storyRounds == 0 {
@@ -55,7 +55,7 @@ func TestRandomStoriesOfProcesses(t *testing.T) {
 	})
 }
 
-// checkStories calls check for successive seeds under each ledger, and logs how many stories have doubts.
+// checkStories calls check for successive seeds under each ledger, and logs how many stories warned about timing.
 func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
 	first := testkit.SeedFrom(t, *storySeed)
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
@@ -84,9 +84,9 @@ func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
 	}
 }
 
-// check plays a random session and then its story, each with new nodes.
+// check plays a random session, replays its story on fresh nodes, and compares the vehicles.
 func (c *crowd) check(t *testing.T, play func(*session.Script, session.Options) error) {
-	// vehiclesAfter plays a script, calls more, and returns the plates at each node.
+	// vehiclesAfter plays text, calls more, and returns each node's plates.
 	vehiclesAfter := func(text string, more func(context.Context) error) (plates map[string]string, _ error) {
 		script, err := session.Parse("story.park", strings.NewReader(text))
 		if err != nil {

@@ -24,8 +24,7 @@ import (
 
 var colorCodes = regexp.MustCompile(`\x1b\[[0-9;]*m`)
 
-// readCast reads an asciinema recording. It returns the header, the text without colours, and the length of the
-// recording in seconds.
+// readCast parses an asciinema recording, and returns its header, its text without colours, and its length in seconds.
 func readCast(t *testing.T, path string) (header map[string]any, text string, end float64) {
 	t.Helper()
 	f, err := os.Open(path)
@@ -96,7 +95,7 @@ func TestAsciinemaPlaysCast(t *testing.T) {
 	screen, err := pty.Start(cmd)
 	testkit.Needs(t, "a pseudo-terminal", err)
 	defer screen.Close()
-	out, _ := io.ReadAll(screen) // ignore the error EIO at the end of a pseudo-terminal
+	out, _ := io.ReadAll(screen) // reading a closed pty ends in EIO
 	shown := colorCodes.ReplaceAllString(strings.ReplaceAll(string(out), "\r", ""), "")
 	if err := cmd.Wait(); err != nil || shown != transcript {
 		t.Errorf("asciinema shows, %v,\n%s\nand not\n%s", err, shown, transcript)
@@ -111,7 +110,7 @@ func TestCastOfFailedSession(t *testing.T) {
 	if _, text, _ := readCast(t, file); !strings.Contains(text, d.stderr.String()) || !strings.HasSuffix(text, ", failed\n") {
 		t.Errorf("the recording shows\n%s", text)
 	}
-	file = filepath.Join(t.TempDir(), "x.cast") // an interrupted run replaces no recording
+	file = filepath.Join(t.TempDir(), "x.cast") // a new file, since an interrupted run never overwrites one
 	d = startDemo(t, sessionFile(t, waitingSession), "--record", file, "--verbose")
 	before := d.readUntil(t, "25s")
 	if err := d.Process.Signal(os.Interrupt); err != nil {
@@ -123,7 +122,7 @@ func TestCastOfFailedSession(t *testing.T) {
 	}
 }
 
-// However a run is interrupted, also between two sessions, an older recording stays.
+// An interrupted run must leave the previous recording intact, even if it stops between two sessions.
 func TestInterruptedRunKeepsOldRecording(t *testing.T) {
 	t.Parallel()
 	short := sessionFile(t, "start larry\nlarry> spaces\n")
@@ -220,7 +219,7 @@ func TestInvalidRecordingPath(t *testing.T) {
 	} {
 		code := 1
 		if !strings.Contains(want, "cannot record") {
-			code = 2 // the flag is invalid
+			code = 2 // usage error
 		}
 		d := startDemo(t, "--record", file)
 		if got := d.awaitExit(t, code); got != "" || !strings.HasPrefix(d.stderr.String(), want) || strings.Count(d.stderr.String(), "\n") != 1 {
@@ -229,10 +228,9 @@ func TestInvalidRecordingPath(t *testing.T) {
 	}
 }
 
-// oldRecording is the beginning of a recording, which a new one can replace.
+// oldRecording looks enough like a recording that parking is willing to overwrite it.
 const oldRecording = "<svg width=\"9\">\n<title>old</title>\n<style>text{white-space:pre}</style>\n"
 
-// A failed session does not replace an existing picture.
 func TestFailedSessionKeepsOldPicture(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "x.svg")
@@ -252,7 +250,7 @@ func TestFailedSessionKeepsOldPicture(t *testing.T) {
 	}
 }
 
-// A session that is killed or cannot start does not replace an existing recording.
+// A run that is killed, or whose session is invalid, must not overwrite an existing recording.
 func TestKilledSessionKeepsOldRecording(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -17,11 +17,11 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// serviceNode is a node without a prompt, which parking serve runs.
+// A serviceNode is a "parking serve" process.
 type serviceNode struct {
 	*testkit.Process
 	name    string
-	webAddr string // address of its HTTP server
+	webAddr string // where it serves metrics
 }
 
 // serve starts a node and waits until it is ready.
@@ -35,7 +35,7 @@ func serve(t *testing.T, dir, name, cluster string) *serviceNode {
 	return n
 }
 
-// run runs commands on the node. If one fails, the test fails.
+// run runs commands on the node, and fails the test on error.
 func (n *serviceNode) run(t *testing.T, lines ...string) {
 	t.Helper()
 	if out, err := n.attach(lines...); err != nil {
@@ -43,7 +43,6 @@ func (n *serviceNode) run(t *testing.T, lines ...string) {
 	}
 }
 
-// wantRefusal runs a command on the node. The test fails unless the command fails.
 func (n *serviceNode) wantRefusal(t *testing.T, line string) {
 	t.Helper()
 	if out, err := n.attach(line); err == nil {
@@ -61,10 +60,9 @@ func (n *serviceNode) attach(lines ...string) ([]byte, error) {
 	return c.CombinedOutput()
 }
 
-// prometheus is a running Prometheus server.
 type prometheus struct{ addr string }
 
-// startPrometheus starts a Prometheus server that scrapes the given nodes.
+// startPrometheus starts a server that scrapes nodes every two seconds.
 func startPrometheus(t *testing.T, dir string, nodes []*serviceNode) *prometheus {
 	t.Helper()
 	var targets []string
@@ -80,13 +78,12 @@ func startPrometheus(t *testing.T, dir string, nodes []*serviceNode) *prometheus
 	return &prometheus{p.AwaitLog(t, `msg="Listening on" address=(\S+)`)}
 }
 
-// sample is one value in Prometheus' answer to a query.
+// A sample is one value in a query's result.
 type sample struct {
 	labels map[string]string
 	value  float64
 }
 
-// query sends a query to Prometheus and returns the answer.
 func (p *prometheus) query(t *testing.T, query string) (out []sample) {
 	t.Helper()
 	resp, err := http.Get("http://" + p.addr + "/api/v1/query?query=" + url.QueryEscape(query))
@@ -122,8 +119,7 @@ func (p *prometheus) query(t *testing.T, query string) (out []sample) {
 	return out
 }
 
-// eventually calls the function check again and again until it returns "". Any other result describes a problem.
-// Several scrapes may be necessary, because a slow scrape leaves a gap in the data.
+// eventually polls check until it returns "". That may take several scrapes, since a slow one leaves a gap in the data.
 func (p *prometheus) eventually(t *testing.T, check func() (problem string)) {
 	t.Helper()
 	var problem string
@@ -132,8 +128,7 @@ func (p *prometheus) eventually(t *testing.T, check func() (problem string)) {
 	}
 }
 
-// wantAnswers waits until Prometheus answers each query with the expected number. All answers must be right in one
-// round.
+// wantAnswers waits until every query returns its expected value in the same pass.
 func (p *prometheus) wantAnswers(t *testing.T, what string, expected map[string]float64) {
 	t.Helper()
 	p.eventually(t, func() (wrong string) {

@@ -19,17 +19,17 @@ import (
 
 var update = flag.Bool("update", false, "replace wrong expectations in sessions and pages by the real answers")
 
-// playSlots is a semaphore that limits how many sessions run at the same time.
+// playSlots is a semaphore that limits how many sessions play at once.
 var playSlots = make(chan struct{}, 3)
 
-// playInParallel makes a test parallel, and holds one of playSlots until its end.
+// playInParallel is like t.Parallel, but also holds one of playSlots until the test ends.
 func playInParallel(t *testing.T) {
 	t.Parallel()
 	playSlots <- struct{}{}
 	t.Cleanup(func() { <-playSlots })
 }
 
-// sessionFiles returns the paths of the *.park files and of all documentation pages.
+// sessionFiles returns the paths of the built-in sessions and of all documentation pages.
 func sessionFiles(t *testing.T) (all []string) {
 	t.Helper()
 	for _, pattern := range []string{"scripts/*.park", "README.md", "docs/*.md", "docs/*/*.md"} {
@@ -42,7 +42,8 @@ func sessionFiles(t *testing.T) (all []string) {
 	return all
 }
 
-// eachFile runs the function test for each *.park file, and for each documentation page that contains a session.
+// eachFile runs test in a parallel subtest for each of sessionFiles that contains a session. Pages under docs/ need
+// -tags long or -update.
 func eachFile(t *testing.T, test func(t *testing.T, path string)) {
 	t.Helper()
 	found := 0
@@ -80,13 +81,13 @@ func parse(path string) (*session.Script, error) {
 	return session.Parse(path, f)
 }
 
-// wantPass plays a session. If the session fails, the test fails.
+// wantPass plays the session at path with real processes, and fails the test unless it passes.
 func wantPass(t *testing.T, path string, flags ...string) {
 	t.Helper()
 	startDemo(t, append(flags, path)...).wantPass(t, path)
 }
 
-// wantPass waits until the demo has played the session at the path. If the session fails, the test fails.
+// wantPass waits for d to exit, and checks that the session at path passed with nothing unexpected on stderr.
 func (d *demo) wantPass(t *testing.T, path string) {
 	t.Helper()
 	got := d.awaitExit(t, 0)
@@ -101,11 +102,12 @@ func (d *demo) wantPass(t *testing.T, path string) {
 
 var oldWordsNote = regexp.MustCompile(`^\S+:\d+: note: .* an earlier version; .*--update.*\n$`)
 
-// steadySessions pass with real processes even on a very busy computer.
+// steadySessions pass with real processes even on a very busy machine.
 var steadySessions = []string{"scripts/walkthrough.park", "scripts/crash.park", "scripts/disk.park", "README.md"}
 
-// TestSessions plays each session under the ledger that it asks for, or else under crdt: steadySessions with real
-// processes, and the others in virtual time. With -tags long or -update, it plays all with real processes, and also under raft.
+// Every session must pass under the ledger it asks for, or else crdt. By default only steadySessions use real
+// processes, and the rest run in virtual time if they can. With -tags long or -update, all use real processes, and
+// those that don't ask for a ledger also run under Raft.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	eachFile(t, func(t *testing.T, path string) {
@@ -127,7 +129,7 @@ func TestSessions(t *testing.T) {
 			ledgers = append(ledgers, node.RaftLedger)
 		}
 		if *update {
-			for _, ledger := range ledgers { // one after the other, because each writes the file
+			for _, ledger := range ledgers { // sequentially, since each run rewrites the file
 				wantPass(t, path, "--update", "--ledger", ledger)
 			}
 			return
@@ -143,16 +145,16 @@ func TestSessions(t *testing.T) {
 	})
 }
 
-// releases contains the sessions of earlier releases, in a directory for each commit, and without explanations.
-// The directory of a release may leave out the sessions that an earlier one has.
+// releases holds the sessions of earlier releases, stripped of prose, in one directory per commit. A directory may omit
+// sessions that an earlier one has.
 const releases = "scripts/e2e/testdata/releases"
 
-// Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because
-// an answer has new words, add a row to repl/lab/session/rewordings.txt. Only a false answer gets none.
+// Sessions that users wrote for earlier releases must keep passing. If one fails because an answer was reworded, add a
+// row to repl/lab/session/rewordings.txt, unless the old answer was false.
 func TestOldSessions(t *testing.T) {
 	testkit.NeedsLong(t, "plays the sessions of all releases")
 	t.Parallel()
-	played := make(map[string]bool) // the sessions that TestSessions or this test plays
+	played := make(map[string]bool) // contents already covered here or by TestSessions
 	content := func(path string) string {
 		var text strings.Builder
 		lines, _ := readSession(t, path)
@@ -187,8 +189,8 @@ func TestOldSessions(t *testing.T) {
 	}
 }
 
-// addAwaits inserts the await commands that some old sessions lack. Without them, a node on a busy computer may run a
-// command before it has noticed a change, a death or a broken connection. Then the node gives another answer.
+// addAwaits inserts the "await" commands that some old sessions are missing. Without them, a node on a busy machine may
+// run a command before noticing a change, a death or a broken connection, and answer differently.
 func addAwaits(text string) string {
 	for _, gap := range []struct{ above, await, below string }{
 		{`gary> gate 1 enter "2FAST4U"`, `harry> await vehicle "2FAST4U"`, `harry> gate 2 enter "HARRY 1"` + "\n   0 of 3"},
@@ -203,9 +205,9 @@ func addAwaits(text string) string {
 	return text
 }
 
-// sessionLine is a line in a session file that contains a step or an expected answer.
+// A sessionLine is a step or an expected answer in a session file.
 type sessionLine struct {
-	index    int // index of the line in the file; the first line is 0
+	index    int // zero-based line number
 	text     string
 	isAnswer bool
 }
@@ -216,7 +218,7 @@ var (
 	comment      = regexp.MustCompile(`\s+#.*$`)
 )
 
-// falsified returns a copy of the line with a wrong expected answer.
+// falsified returns the line, altered to expect a wrong answer.
 func (e sessionLine) falsified() string {
 	if fieldPattern.MatchString(e.text) {
 		return fieldPattern.ReplaceAllString(e.text, `$1"falsified"`)
@@ -224,8 +226,7 @@ func (e sessionLine) falsified() string {
 	return comment.ReplaceAllString(e.text, "") + " falsified"
 }
 
-// readSession reads a session file. It returns the lines with a step or an expected answer, and then all lines of the
-// file.
+// readSession returns the steps and expected answers in a session file or Markdown page, along with all of its raw lines.
 func readSession(t *testing.T, path string) (all []sessionLine, lines []string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -264,12 +265,12 @@ func readSession(t *testing.T, path string) (all []sessionLine, lines []string) 
 	return all, lines
 }
 
-// falsify writes a copy of a session in which the first expected answer is wrong. It returns the path of the copy,
-// the text before and after the wrong line, and the number of this line.
+// falsify writes a copy of a session whose first expected answer is wrong. It returns the copy's path, the text before
+// and after that line, and its number.
 func falsify(t *testing.T, path string) (file, before, after string, line int) {
 	t.Helper()
 	all, lines := readSession(t, path)
-	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer }) // the first one, so that the session fails early
+	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer }) // the first, so that the session fails early
 	if first < 0 {
 		t.Fatalf("%s has no expected answers", path)
 	}
@@ -283,9 +284,8 @@ func falsify(t *testing.T, path string) (file, before, after string, line int) {
 	return file, before, after, wrong.index + 1
 }
 
-// If an expected answer in a session is wrong, the session fails with a clear message. The flag --update corrects the
-// answer in the file. The test uses three sessions. They expect plain text, JSON fields, and an answer in a Markdown
-// page.
+// A wrong expectation must fail the session with a clear message, and --update must correct that line and nothing else.
+// The three sessions cover plain text, JSON fields and a Markdown page.
 func TestWrongExpectation(t *testing.T) {
 	testkit.NeedsLong(t, "plays three sessions three times")
 	t.Parallel()
@@ -318,7 +318,7 @@ func TestWrongExpectation(t *testing.T) {
 	}
 }
 
-// A typing mistake satisfies !, but gets a note.
+// A typo counts as the failure that "!" expects, so it must draw a note. A real refusal must not.
 func TestNoteAboutTypingMistake(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, "start larry\n! larry> gaet 1 enter A\n! larry> isolate gray\n! larry> read --stal\n! larry> track_exit A\n"))

@@ -23,11 +23,11 @@ import (
 	"parking/repl/lab/exercise"
 )
 
-// maxSiteSize limits what a visitor of the site downloads, in bytes. It guards against accidents, and leaves room
-// for newer versions of Go.
+// maxSiteSize caps a visitor's download, in bytes. It is meant to catch accidents, and leaves room for newer versions of Go.
 const maxSiteSize = 8_000_000
 
-// The web site runs a cluster in a browser tab.
+// TestSite builds the website, which runs a cluster in a browser tab, and passes its directory to each subtest. Add new
+// site tests here, so that they share the build.
 func TestSite(t *testing.T) {
 	t.Parallel()
 	builder, dir := buildSite(t)
@@ -35,7 +35,7 @@ func TestSite(t *testing.T) {
 		var size int64
 		err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 			if path == filepath.Join(dir, "licences") {
-				return filepath.SkipDir // no page asks for them
+				return filepath.SkipDir // no page loads them
 			}
 			if err == nil && !info.IsDir() {
 				size += info.Size()
@@ -91,7 +91,8 @@ func TestSite(t *testing.T) {
 	t.Run("updates", func(t *testing.T) { testSiteUpdates(t, dir) })
 	t.Run("failures", func(t *testing.T) { testSiteFailures(t, dir) })
 
-	// These run last, when the other tests have usually finished. They use virtual time, so they can share the processors.
+	// These parallel subtests start last, when the other tests have usually finished. They use virtual time, so they
+	// don't mind sharing the CPU.
 	for _, name := range []string{"pictures", "raft", "advice"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -113,7 +114,7 @@ func buildSite(t testing.TB, flags ...string) (builder, dir string) {
 	return builder, dir
 }
 
-// The site has the licence of Go and of each library in its program, but the offline copy has none.
+// The site must ship licences for Go and for every module in its WebAssembly program, but keep them out of the offline copy.
 func testSiteLicences(t *testing.T, dir string) {
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "parking/cmd/tab")
 	list.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")
@@ -131,14 +132,15 @@ func testSiteLicences(t *testing.T, dir string) {
 	}
 }
 
-// runNodeTests runs a file of testdata in Node, with the directory of the site in the variable SITE.
+// runNodeTests runs a test file from testdata under Node.js, with $SITE set to dir.
 func runNodeTests(t *testing.T, file, dir string) {
 	t.Helper()
 	testkit.RunJavaScript(t, []string{"scripts/e2e/testdata/" + file}, "SITE="+dir)
 }
 
-// serveSite serves the files of the site below a path, as a plain web server does. With unpacks, it makes the browser
-// unpack the program, as some servers do. downloads counts the requests for the program.
+// serveSite serves dir under /some/where/, like a plain web server. If unpacks is set, it sends the gzipped WebAssembly
+// program with Content-Encoding, as some servers do, so the browser decompresses it. downloads counts requests for the
+// program.
 func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
 	downloads = new(atomic.Int32)
 	files := http.StripPrefix("/some/where", http.FileServer(http.Dir(dir)))
@@ -148,14 +150,14 @@ func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, down
 				w.Header().Set("Content-Encoding", "gzip")
 			}
 		}
-		w.Header().Set("Cache-Control", "no-store") // so only the site's own cache can work without a network
+		w.Header().Set("Cache-Control", "no-store") // so offline tests can't pass on the HTTP cache
 		files.ServeHTTP(w, r)
 	}))
 	t.Cleanup(s.Close)
 	return s, downloads
 }
 
-// openSite opens a page of the site, and waits until its cluster is ready.
+// openSite opens a page of the site and waits for its cluster to be ready.
 func openSite(t testing.TB, browser context.Context, address string) *tab {
 	t.Helper()
 	p := openAddress(t, browser, "the site", address)
@@ -163,19 +165,20 @@ func openSite(t testing.TB, browser context.Context, address string) *tab {
 	return p
 }
 
-// replace closes the tab, and opens a page of the site in a new one.
+// replace closes p, which stops its cluster, and opens address in a new tab.
 func (p *tab) replace(browser context.Context, address string) *tab {
 	p.t.Helper()
 	p.close()
 	return openSite(p.t, browser, address)
 }
 
+// awaitRun waits until the page's worker has started its cluster, or finished replaying a run.
 func (p *tab) awaitRun() {
 	p.t.Helper()
 	p.await("the worker has started or repeated the run", `parking.stream.isOpening === false`)
 }
 
-// click clicks the visible button whose text begins with the given words, as soon as nothing covers it.
+// click clicks the first visible button whose label starts with text, once nothing covers it.
 func (p *tab) click(text string) {
 	p.t.Helper()
 	p.await("the mouse can reach a button "+text, fmt.Sprintf(`(button => {
@@ -188,13 +191,12 @@ func (p *tab) click(text string) {
 	p.do(chromedp.MouseClickXY(at[0], at[1]))
 }
 
-// awaitText waits until an element contains a text.
 func (p *tab) awaitText(selector, text string) {
 	p.t.Helper()
 	p.await(selector+" says "+text, fmt.Sprintf(`document.querySelector(%q).textContent.includes(%q)`, selector, text))
 }
 
-// stepToMessage clicks "Next message", and waits until the cluster has made the step.
+// stepToMessage clicks "Next message" and waits for virtual time to advance.
 func (p *tab) stepToMessage() {
 	p.t.Helper()
 	before := evaluate[int](p, `parking.stream.state.now`)
@@ -202,7 +204,7 @@ func (p *tab) stepToMessage() {
 	p.await("time has passed", fmt.Sprintf(`parking.stream.state.now > %d`, before))
 }
 
-// countCopies returns how many packets with the entry of B 52 are on their way from larry to gary.
+// countCopies returns how many packets carrying the entry of "B 52" are in flight from larry to gary.
 func (p *tab) countCopies() int {
 	p.t.Helper()
 	return evaluate[int](p, `parking.stream.state.messages.filter(m => m.from === 'larry' && m.to === 'gary' && m.what === 'the entry of B 52').length`)
@@ -220,15 +222,15 @@ func testSiteInBrowser(t *testing.T, dir string) {
 		document.querySelector('#subject').checkVisibility() &&
 		observer.nodes().every(node => node.vehicles.length === 2 && node.count.startsWith('2 of 6'))`)
 
-	// The page draws a random seed, and the moment of a click depends on the computer. So the test opens a run of its
-	// own, which is the same each time until the click on Play.
+	// The page picks a random seed, and clicks land at unpredictable virtual times. Open a paused run with a fixed seed
+	// instead, which is deterministic until Play is clicked.
 	p.click("Pause")
 	evaluate[bool](p, `!parking.stream.open({ seed: 1, setup: {}, inputs: [], until: 1e6 })`)
 	p.awaitRun()
 	p.click("Buttons")
 
-	// larry sends gary the entry in two packets, and the test loses both. "Next message" may stop at a probe before
-	// larry has sent the second packet.
+	// The entry goes from larry to gary in two packets, and both have to be lost. "Next message" may stop at a probe
+	// before the second is sent.
 	p.click("Let a vehicle in")
 	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
 	for p.countCopies() == 1 {
@@ -276,7 +278,7 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.reload()
 	p.await("a reload keeps the run", `observer.node('gary').vehicles.length === 1 && parking.history.faults.size === 1`)
 
-	// The browser needs the server only once.
+	// After the first visit, the site must work offline.
 	p.awaitOfflineCopy()
 	if server.Close(); downloads.Load() != 1 {
 		t.Errorf("the browser has downloaded the program %d times", downloads.Load())
@@ -295,7 +297,7 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	testLessonOnPhone(p.replace(browser, server.URL+"/some/where/lesson-1.html"))
 }
 
-// linkOfAnotherVersion returns the hash of a link to the present run, as another version of the site would have made it.
+// linkOfAnotherVersion returns the URL fragment for the current run, as if another version of the site had made it.
 func (p *tab) linkOfAnotherVersion() string {
 	p.t.Helper()
 	return "#run=" + evaluate[string](p, `(async scenario => {
@@ -304,7 +306,7 @@ func (p *tab) linkOfAnotherVersion() string {
 	})({ ...parking.stream.past, version: 'another' })`)
 }
 
-// leaveBy does something that loads a page, and waits until the cluster of that page is ready.
+// leaveBy calls action, which must trigger a page load, and waits for the new page's cluster to be ready.
 func (p *tab) leaveBy(action func()) {
 	p.t.Helper()
 	evaluate[bool](p, `parking.isLeft = true`)
@@ -318,7 +320,8 @@ func (p *tab) reload() {
 	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => location.reload())`) })
 }
 
-// testWatching watches the run of a link from its start, and then once more until the visitor takes over.
+// testWatching replays a shared run from the start. During a second replay, typing a command must take over and discard
+// the rest of the run.
 func testWatching(p *tab) {
 	p.click("Watch from the start")
 	p.await("the run reaches its last command again", `parking.stream.scenario.until === 0 && !parking.stream.isOpening &&
@@ -334,7 +337,7 @@ func testWatching(p *tab) {
 		observer.nodes().length === 4 && parking.stream.state.inputs.length === 1 && !parking.stream.state.coming && !location.hash`)
 }
 
-// playSlide goes on from the present slide, and waits for the next one.
+// playSlide plays the current slide, and waits until the lesson needs input again or ends.
 func (p *tab) playSlide() {
 	p.t.Helper()
 	p.await("the slide waits", `parking.show.slide && parking.show.canPlay`)
@@ -351,7 +354,7 @@ func testLessonOnPhone(p *tab) {
 		document.documentElement.scrollWidth <= innerWidth && ['#openmenu', '#diagram', '#show .forward'].every(selector =>
 			(box => box.height > 0 && box.top >= 0 && box.bottom <= innerHeight)(document.querySelector(selector).getBoundingClientRect()))`)
 	p.checkAccessibility("a lesson")
-	for _, heading := range []string{"The replicas converge", "A node without a network"} { // forwards, and backwards
+	for _, heading := range []string{"The replicas converge", "A node without a network"} { // jump forwards, then backwards
 		p.click("Back")
 		p.click("Contents")
 		p.checkAccessibility("the contents")
@@ -382,7 +385,7 @@ func testLessonOnPhone(p *tab) {
 	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = 'start larry\nlarry> parking learn 2')`)
 	p.click("Check my session")
-	p.awaitText("#show pre", `unknown command parking; "help" lists the commands`) // a tab has no shell to point to
+	p.awaitText("#show pre", `unknown command parking; "help" lists the commands`) // no hint about a shell, as a tab has none
 	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = document.querySelector('#exercise details pre').textContent)`)
 	p.click("Check my session")

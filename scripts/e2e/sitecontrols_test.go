@@ -12,8 +12,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// freePlayControls lists the controls of free play. A path is a sequence of selectors, separated by " then ".
-// While a control is hidden, the test presses revealedBy.
+// freePlayControls lists the controls in free play. A path is a sequence of selectors joined by " then ", and " or "
+// separates alternatives. While a control is hidden, the test presses revealedBy.
 var freePlayControls = []struct{ path, revealedBy string }{
 	{"#actions > :nth-child(1)", revealButtons},
 	{"#actions > :nth-child(2)", revealButtons},
@@ -53,7 +53,7 @@ const (
 	revealMessage = "#step or #pause"
 )
 
-// pressScript follows the first of several paths that is available, and returns the labels along it, or "". It runs as one
+// pressScript follows the first available path and returns the labels along it, or "" if there is none. It runs as one
 // task so that no control can vanish halfway. Like replayBy, it forces a frame before the worker can answer.
 const pressScript = `((paths, random) => {
 	const pick = all => all[random %% all.length];
@@ -73,8 +73,8 @@ const pressScript = `((paths, random) => {
 	return isPressed ? labels.join(', then ') : '';
 })(%q, %d)`
 
-// testControls presses every control of free play in random order. The seed repeats the order and the nodes' own seed,
-// but not the virtual time at which a press arrives.
+// testControls presses every control in free play twice, in random order. The seed determines the order and the
+// cluster's own seed, but not the virtual time at which each press lands.
 func testControls(t *testing.T, dir string) {
 	seed := testkit.Seed(t)
 	browser := startBrowser(t)
@@ -93,7 +93,7 @@ func testControls(t *testing.T, dir string) {
 					switch {
 					case tries > 30 || control.revealedBy == "":
 						t.Fatalf("the page doesn't offer %s", control.path)
-					case tries%10 == 0: // nodes that are dead or cut off may never send another message
+					case tries%10 == 0: // dead or isolated nodes may never send again, so start over
 						p.pressControl("#openmenu then #again", 0)
 					default:
 						p.pressControl(control.revealedBy, random+uint32(tries))
@@ -104,7 +104,8 @@ func testControls(t *testing.T, dir string) {
 	}
 }
 
-// pressControl reports whether one of the paths was available. If so, it checks the page and closes any panel.
+// pressControl follows one of paths, and reports whether any was available. After a press, it checks that the page
+// still works and closes any open panel.
 func (p *tab) pressControl(paths string, random uint32) bool {
 	p.t.Helper()
 	before := evaluate[int](p, `parking.stream.state.now`)

@@ -9,10 +9,11 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 )
 
-// smallWindows are a laptop at 150% zoom, phones on their side, an upright tablet, and the narrowest phone.
+// smallWindows are a laptop at 150% zoom, phones in landscape, a tablet in portrait, and the narrowest phone.
 var smallWindows = [][2]int64{{911, 433}, {844, 390}, {760, 320}, {568, 320}, {768, 1024}, {320, 568}}
 
-// cramped lists what is too small to read or out of reach in free play or a lesson. Sizes are in CSS pixels.
+// cramped is a JavaScript expression that lists whatever is too small or out of reach in free play or a lesson. Sizes
+// are in CSS pixels.
 const cramped = `(() => {
 	const { rows, left, right, unit } = parking.area, problems = observer.outside().map(name => name + ' is too wide');
 	for (const button of document.querySelectorAll('#time button, #deck button, #suggestion button, #show footer button')) {
@@ -35,7 +36,7 @@ func testSiteDisplays(t *testing.T, dir string) {
 		p := openSite(t, browser, home+"play.html")
 		evaluate[any](p, `parking.prompt.run('larry', 'isolate larry')`)
 		p.await("the picture shows the cut", `parking.area.rows.some(row => row.isCutOff)`)
-		evaluate[any](p, `parking.pause(true); parking.mode = 'still'`) // shows all controls of time
+		evaluate[any](p, `parking.pause(true); parking.mode = 'still'`) // reveals all the playback controls
 		p.checkWindows(smallWindows, cramped)
 	})
 	t.Run("small lesson", func(t *testing.T) {
@@ -56,7 +57,7 @@ func testSiteDisplays(t *testing.T, dir string) {
 	t.Run("announcements", func(t *testing.T) { testAnnouncements(openSite(t, browser, home+"play.html")) })
 }
 
-// checkWindows reports the problems that a JavaScript expression finds at each size of the window.
+// checkWindows evaluates problems at each window size, and reports every string it returns as an error.
 func (p *tab) checkWindows(sizes [][2]int64, problems string) {
 	p.t.Helper()
 	for _, size := range sizes {
@@ -82,7 +83,7 @@ func testForcedColours(p *tab) {
 	}
 }
 
-// A screen reader reads a live region again whenever its text is rewritten.
+// Progress updates must not rewrite an unchanged live region, or a screen reader would announce it each time.
 func testAnnouncements(p *tab) {
 	got := evaluate[int](p, `(() => {
 		const changes = new MutationObserver(() => {});

@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// A draftEditor is one of the places where students type their work.
+// A draftEditor is a text area whose contents the site saves in localStorage, under key.
 type draftEditor struct{ page, selector, key string }
 
 var (
@@ -30,7 +30,7 @@ func testSiteDrafts(t *testing.T, dir string) {
 	t.Run("link", func(t *testing.T) { testDraftFromLink(t, browser, startClassHost(t, dir).plain) })
 }
 
-// open opens the editor in a new tab, which counts its storage events in the variable heard.
+// open opens the editor in a new tab, which counts storage events in the JavaScript global "heard".
 func (e draftEditor) open(t *testing.T, browser context.Context, home string) *tab {
 	t.Helper()
 	p := openAddress(t, browser, "the site", home+e.page)
@@ -74,7 +74,7 @@ func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e dr
 	older.await("the older tab has heard of the change", `heard === 1`)
 	e.want(older, "a change in the newer tab", "an hour of work")
 
-	evaluate[any](older, `performance.now = () => 0`) // the student never pauses
+	evaluate[any](older, `performance.now = () => 0`) // stop the clock, so the student seems to keep typing
 	e.write(older, "half a sentence")
 	newer.await("the newer tab has heard of the change", `heard === 1`)
 	evaluate[any](newer, fmt.Sprintf(`localStorage[%q] = 'the newest text'`, e.key))
@@ -132,7 +132,7 @@ func testDraftWithFullStorage(t *testing.T, browser context.Context, home string
 	p.wantClean()
 }
 
-// "Resume the lesson" normally reloads the page, which would lose the text.
+// With storage blocked, "Resume the lesson" must keep the draft, which its usual page reload would lose.
 func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home string) {
 	p := openAddress(t, browser, "the site", "about:blank")
 	p.do(call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
@@ -145,7 +145,7 @@ func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home str
 	exerciseEditor.write(p, "start larry")
 	p.awaitText("#exercise [role=alert]", "can’t save your work")
 	p.click("Check my session")
-	p.awaitText("#practise:not([hidden])", "Change my session") // it moves the other buttons
+	p.awaitText("#practise:not([hidden])", "Change my session") // wait for this button, which shifts the others
 	p.click("Resume the lesson")
 
 	p.await("the lesson is back at its slide", fmt.Sprintf(`!parking.companion.isChecking && parking.show.slide?.shown === %d`, shown))

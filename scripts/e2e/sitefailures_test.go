@@ -31,17 +31,17 @@ var (
 	storyPage  = pageKind{"story", "", `document.querySelector('#status').textContent.includes('are real programs')`}
 	lessonPage = pageKind{"lesson", "lesson-1.html", clusterRuns}
 	playPage   = pageKind{"free play", "play.html", clusterRuns}
-	// write.html only loads its worker for an attack, so the expression starts one.
+	// write.html loads its worker only for an attack, so the expression starts one.
 	writePage = pageKind{"write", "write.html", `(document.querySelector('#result h2') || document.querySelector('#attack').click(),
 		document.querySelector('[data-outcome=broken]'))`}
 
 	pageKinds = []pageKind{storyPage, lessonPage, playPage, writePage}
 )
 
-// complaint matches what any page says when it can't start.
+// complaint matches the error that a page shows when it can't start.
 const complaint = `(This page can’t run|This page’s scripts haven’t started|The attack can’t start\s+).*`
 
-// awaitOutcome waits until the page works or complains, and returns the complaint, if any.
+// awaitOutcome waits until the page either works or shows an error, which it returns.
 func (p *tab) awaitOutcome(kind pageKind) string {
 	p.t.Helper()
 	said := fmt.Sprintf(`(/%s/.exec(document.body.innerText)?.[0] ?? '')`, complaint)
@@ -55,7 +55,7 @@ func testSiteFailures(t *testing.T, dir string) {
 	t.Run("blocked download", func(t *testing.T) { testBlockedDownload(t, dir) })
 }
 
-// A fileFailure is a way for one file to fail. In want, NAME stands for the file's name.
+// A fileFailure is a way for one request to fail. want matches the resulting error, with NAME standing for the file's name.
 type fileFailure struct {
 	name  string
 	fault hostFault
@@ -71,7 +71,7 @@ var fileFailures = []fileFailure{
 	{name: "overloaded once", fault: replyWith(http.StatusServiceUnavailable), once: true, want: `Reload`},
 }
 
-// only returns a fault that applies the failure to one path.
+// only returns a fault that affects just the given path.
 func (f fileFailure) only(file string) hostFault {
 	var hasFailed atomic.Bool
 	return func(w http.ResponseWriter, r *http.Request) bool {
@@ -82,7 +82,8 @@ func (f fileFailure) only(file string) hostFault {
 	}
 }
 
-// Whichever file fails, the page works or gives the cause. Once the server has recovered, a reload must help.
+// Whichever file fails to load, the page must report the cause, unless it gets past a one-off failure. Once the server
+// recovers, a reload must fix the page.
 func testFailingFiles(t *testing.T, dir string) {
 	seed, browser := testkit.Seed(t), startBrowser(t)
 	for _, kind := range pageKinds {
@@ -123,7 +124,7 @@ func testFailingFile(t *testing.T, browser context.Context, dir string, kind pag
 	host.setFault(failure.only(file))
 	want := strings.Replace(failure.want, "NAME", regexp.QuoteMeta(path.Base(file)), 1)
 	if path.Base(file) == "load.js" {
-		want = `reload the page.*blocks load\.js` // no script is left to find the cause
+		want = `reload the page.*blocks load\.js` // load.js is what diagnoses failures
 	}
 
 	p := openAddress(t, browser, "the site", host.plain+kind.file)
@@ -143,7 +144,8 @@ func testFailingFile(t *testing.T, browser context.Context, dir string, kind pag
 	}
 }
 
-// The policy in the manual must be enough. A reload can't fix a stricter one or a wrong type, so no page may advise that.
+// The site must work under the Content Security Policy in the manual. Given a stricter policy or a wrong MIME type, a
+// page must name the problem and not suggest reloading, which can't help.
 func testServerSettings(t *testing.T, dir string) {
 	policy := func(text string) hostFault { return addHeader("", "Content-Security-Policy", text) }
 	manual := regexp.MustCompile(`default-src .*`).FindString(readRepoFile(t, "docs/site.md"))
@@ -193,7 +195,7 @@ func testServerSettings(t *testing.T, dir string) {
 	}
 }
 
-// To a script, a request that a policy has blocked looks just like a dead server.
+// The page must blame the policy for a blocked download, although to a script that looks just like a dead server.
 func testBlockedDownload(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(addHeader("", "Content-Security-Policy", "connect-src 'none'"))

@@ -21,11 +21,11 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// A staticHost serves the site as many hosting services do: it redirects lesson-1.html to lesson-1, and lets the browser
-// keep the program for a year.
+// A staticHost mimics a typical hosting service: it redirects lesson-1.html to lesson-1, and lets browsers cache the
+// WebAssembly program for a year.
 type staticHost struct {
 	dir         string
-	isUploading atomic.Bool // only the first half of the program is there
+	isUploading atomic.Bool // serve only the first half of the program
 }
 
 func (h *staticHost) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -65,12 +65,12 @@ func testSiteOnStaticHost(t *testing.T, dir string) {
 	t.Run("frame", func(t *testing.T) { testSandboxedFrame(t, dir) })
 }
 
-// A first visit to any page stores the whole site, and downloads the program once.
+// A first visit to any page must store the site for offline use, downloading the program only once.
 func testOfflineAfterEachPage(t *testing.T, dir string) {
 	browser := startBrowser(t)
-	for _, page := range []string{"index.html", "play.html", "lesson-1.html", "write.html"} { // all lessons have the same scripts
+	for _, page := range []string{"index.html", "play.html", "lesson-1.html", "write.html"} { // all lessons use the same scripts
 		t.Run(page, func(t *testing.T) {
-			server, downloads := serveSite(t, dir, false) // each port has its own caches
+			server, downloads := serveSite(t, dir, false) // a new port, so nothing is cached
 			p := openAddress(t, browser, "the site", server.URL+"/some/where/"+page)
 			p.awaitOfflineCopy()
 			if server.Close(); downloads.Load() != 1 {
@@ -82,7 +82,8 @@ func testOfflineAfterEachPage(t *testing.T, dir string) {
 	}
 }
 
-// The site recovers from a damaged program in either of the browser's caches, and then needs no network.
+// The site must recover from a corrupt program in either the HTTP cache or its own offline copy, and then work without
+// the server.
 func testDamagedProgram(t *testing.T, dir string) {
 	host := &staticHost{dir: dir}
 	host.isUploading.Store(true)
@@ -110,7 +111,7 @@ func testDamagedProgram(t *testing.T, dir string) {
 	p.awaitText("#status", "are real programs")
 }
 
-// damageStored overwrites the one file in the site's caches whose path ends with suffix.
+// damageStored corrupts the one file in the site's Cache Storage whose path ends with suffix.
 func (p *tab) damageStored(suffix string) {
 	p.t.Helper()
 	damaged := evaluate[int](p, fmt.Sprintf(`(async () => {
@@ -129,12 +130,13 @@ func (p *tab) damageStored(suffix string) {
 	}
 }
 
+// awaitOfflineCopy waits for the service worker to take control, which it does once it has cached the site.
 func (p *tab) awaitOfflineCopy() {
 	p.t.Helper()
 	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
 }
 
-// The stored copy stands in for a server that is broken or silent, but must not hide a login or a deliberate refusal.
+// The offline copy must stand in for a broken or unresponsive server, but not hide a login or a deliberate refusal.
 func testCopyReplacesFailingServer(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	p := openSite(t, startBrowser(t), host.secure+"play.html")
@@ -146,10 +148,10 @@ func testCopyReplacesFailingServer(t *testing.T, dir string) {
 		p.awaitText("body", http.StatusText(status))
 	}
 	host.setFault(replyWith(http.StatusBadGateway))
-	p.do(chromedp.Navigate(host.secure + "syllabus.html")) // has no copy
+	p.do(chromedp.Navigate(host.secure + "syllabus.html")) // not in the offline copy
 	p.awaitText("body", http.StatusText(http.StatusBadGateway))
 
-	// Silence comes last, because its unanswered requests would hold up later ones.
+	// staySilent goes last, because its hung requests would block later ones.
 	for _, fault := range []hostFault{replyWith(http.StatusServiceUnavailable), staySilent} {
 		host.setFault(fault)
 		p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
@@ -157,7 +159,7 @@ func testCopyReplacesFailingServer(t *testing.T, dir string) {
 	}
 }
 
-// A reload replaces a damaged script, and the repaired copy then works without the server.
+// A reload must replace a corrupt script in the offline copy, which must then work without the server.
 func testDamagedScript(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	p := openSite(t, startBrowser(t), host.secure+"play.html")
@@ -170,7 +172,7 @@ func testDamagedScript(t *testing.T, dir string) {
 	p.reload()
 }
 
-// rewriteAddresses behaves like npm's serve. It removes .html and the final slash, and drops the query as it redirects.
+// rewriteAddresses mimics npm's "serve", which redirects to strip ".html" and trailing slashes, losing the query string.
 func rewriteAddresses(w http.ResponseWriter, r *http.Request) bool {
 	short := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(r.URL.Path, ".html"), "index"), "/")
 	switch {
@@ -208,7 +210,7 @@ func testRewrittenAddresses(t *testing.T, dir string) {
 	p.await(`under Raft, "Play under Raft" keeps the run`, fmt.Sprintf(`parking.stream.scenario.seed === %d`, seed))
 }
 
-// An address without a final slash isn't always a directory.
+// The front page must work under another name, so it can't assume that a URL without a trailing slash is a directory.
 func testRenamedFrontPage(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(func(_ http.ResponseWriter, r *http.Request) bool {
@@ -221,11 +223,12 @@ func testRenamedFrontPage(t *testing.T, dir string) {
 	openAddress(t, startBrowser(t), "the site", host.plain+"welcome").awaitText("#status", "are real programs")
 }
 
-// The manual says that a frame only has to allow scripts and its own origin. Such a frame has no forms and no dialogs.
+// The site must work in a frame that allows only scripts and same-origin access, as the manual promises. Such a sandbox
+// blocks forms and dialogs.
 func testSandboxedFrame(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(func(w http.ResponseWriter, r *http.Request) bool {
-		// This header has the same effect as a frame's attribute, and lets the test drive the page directly.
+		// This header acts like an iframe's sandbox attribute, but lets the test drive the page directly.
 		w.Header().Set("Content-Security-Policy", "sandbox allow-scripts allow-same-origin")
 		return false
 	})

@@ -28,7 +28,8 @@ func (p *tab) awaitFocus(selector string) {
 	p.await("the focus is on "+selector, fmt.Sprintf(`document.activeElement.matches(%q)`, selector))
 }
 
-// isShortcut sends the focused element a keydown event with these fields, and reports whether the page took it.
+// isShortcut dispatches a keydown with the given KeyboardEvent fields to the focused element, and reports whether the
+// page called preventDefault.
 func (p *tab) isShortcut(fields string) bool {
 	p.t.Helper()
 	return evaluate[bool](p, `!document.activeElement.dispatchEvent(
@@ -92,7 +93,7 @@ func testControlsKeepKeys(p *tab) {
 		}
 	}
 
-	// A real click would open the browser's own list, which a test can't close reliably.
+	// A real click would open the native dropdown, which a test can't close reliably.
 	evaluate[any](p, `document.querySelector('#speed').dispatchEvent(new PointerEvent('pointerdown', { bubbles: true }))`)
 	p.send(" ")
 	p.await("Space pauses after a click on the list", `parking.isStopped`)

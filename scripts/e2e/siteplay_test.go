@@ -10,11 +10,11 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// runsRaft is true in a page that shows a leader, and whose words are those for Raft.
+// runsRaft is a JavaScript condition: the page shows a leader, and its menu marks Raft as the current mode.
 const runsRaft = `observer.nodes().some(node => node.state.startsWith('leads in term')) &&
 	document.querySelector('#menu [aria-current]').textContent.startsWith('Play under Raft')`
 
-// testFreePlay plays on a phone, under both ledgers.
+// Free play must work on a phone, under both ledgers.
 func testFreePlay(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)
@@ -27,7 +27,7 @@ func testFreePlay(t *testing.T, dir string) {
 		document.querySelector('#actions button').getBoundingClientRect())`)
 	p.growOnPhones("the entry of BUS → gary")
 
-	// From here on, the browser has no server.
+	// The rest of the test runs offline.
 	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
 	p.wantClean()
 	server.Close()
@@ -72,14 +72,15 @@ func testFreePlay(t *testing.T, dir string) {
 	p.await("the other ledger is on offer", `document.querySelector('#suggestion a[href="play.html"]').checkVisibility()`)
 }
 
-// chooseSubject chooses a subject from the list, by its name in a lesson.
+// chooseSubject selects what the diagram shows, by the name that lessons use. "" means vehicles.
 func (p *tab) chooseSubject(name string) {
 	p.t.Helper()
 	evaluate[bool](p, fmt.Sprintf(
 		`Object.assign(document.querySelector('#subject'), { value: %q }).dispatchEvent(new Event('change'))`, name))
 }
 
-// growOnPhones follows the first suggestion, loses one of its messages, and then adds two nodes.
+// growOnPhones runs the first suggested command, drops one of the resulting messages and adds two nodes, checking the
+// phone layout along the way.
 func (p *tab) growOnPhones(message string) {
 	p.t.Helper()
 	p.click("Pause")
@@ -101,8 +102,8 @@ func (p *tab) growOnPhones(message string) {
 	p.wantCarsOnPhones(5)
 }
 
-// wantCarsOnPhones checks that the first screen of each phone shows the headline, the suggestion, the prompt and all cars, and
-// that a finger can reach the cars and the messages.
+// wantCarsOnPhones checks, at each phone size, that the headline, suggestion, prompt, cars and messages are all visible
+// and tappable without scrolling.
 func (p *tab) wantCarsOnPhones(nodes int) {
 	p.t.Helper()
 	for _, size := range [][2]int64{{390, 844}, {360, 640}, {390, 700}} {
@@ -123,7 +124,7 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	}
 }
 
-// A viewer may pause to read about a fault, so only stepping lets an election's notes replace that headline.
+// A viewer may pause to read about a fault, so an election's notes must not replace that headline unless the viewer steps.
 func testPauseKeepsHeadline(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/play.html?ledger=raft")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// testReplays checks that the diagram is still drawn after each action that replaces the run or refills its history.
+// The diagram must still be drawn after any action that replaces the run or rebuilds its history.
 func testReplays(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)
@@ -59,7 +59,7 @@ func testReplays(t *testing.T, dir string) {
 	})
 }
 
-// enterVehicle records a vehicle at larry, and waits until every node has it.
+// enterVehicle records an entry at larry and waits for it to reach every running node.
 func (p *tab) enterVehicle(plate string) {
 	p.t.Helper()
 	evaluate[any](p, fmt.Sprintf(`(parking.changeSpeed(1), parking.prompt.run('larry', 'track_entry %s 1'))`, plate))

@@ -11,10 +11,11 @@ import (
 	"testing"
 )
 
-// A classHost serves the site below /course/, like a teacher's web server. A test can update it or make it misbehave.
+// A classHost serves the site under /course/, like a teacher's web server. Tests can deploy another build with publish,
+// or make it misbehave with setFault.
 type classHost struct {
-	secure string // the site's address on loopback, where it gets a service worker
-	plain  string // the same site on plain http
+	secure string // the site's URL on loopback, where it gets a service worker
+	plain  string // its URL on plainHost, where it doesn't
 
 	mu        sync.Mutex
 	dir       string
@@ -22,14 +23,14 @@ type classHost struct {
 	requested []string // paths
 }
 
-// A hostFault sees each request first, and reports whether it has dealt with it.
+// A hostFault intercepts each request. It returns true if it has handled it, or false to let the host serve the file.
 type hostFault func(http.ResponseWriter, *http.Request) bool
 
 func startClassHost(t *testing.T, dir string) *classHost {
 	h := &classHost{dir: dir}
 	server := httptest.NewServer(h)
 	t.Cleanup(func() {
-		server.CloseClientConnections() // releases staySilent
+		server.CloseClientConnections() // unblocks staySilent
 		server.Close()
 	})
 	h.secure = server.URL + "/course/"
@@ -60,7 +61,7 @@ func (h *classHost) setFault(fault hostFault) {
 	h.fault = fault
 }
 
-// requests returns the distinct paths that have been requested, in alphabetical order.
+// requests returns the paths requested so far, sorted and deduplicated.
 func (h *classHost) requests() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -84,7 +85,7 @@ func staySilent(_ http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// addHeader sets a header on the files whose path ends with suffix.
+// addHeader returns a fault that sets a response header for paths ending in suffix.
 func addHeader(suffix, name, value string) hostFault {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		if strings.HasSuffix(r.URL.Path, suffix) {

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// Free play opens on its two vehicles, and a message in flight keeps its label clear of the others.
+// Free play must open with only its two vehicles in view, and the label of a message in flight must not overlap any other.
 func testReadablePicture(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)
@@ -50,7 +50,7 @@ func testOverviewOrder(t *testing.T, dir string) {
 	})(parking.overview)`)
 }
 
-// stepUntil skips from message to message until one with this description is in flight.
+// stepUntil clicks "Next message" until a message with the given description is in flight.
 func (p *tab) stepUntil(what string) {
 	p.t.Helper()
 	for !evaluate[bool](p, `parking.stream.state.messages.some(m => m.what === '`+what+`')`) {
@@ -58,7 +58,7 @@ func (p *tab) stepUntil(what string) {
 	}
 }
 
-// Typing a slide's command plays the slide, and the run records that as Next, which "Resume the lesson" keeps.
+// Typing a slide's command must play the slide and be recorded as Next, so that "Resume the lesson" doesn't discard it.
 func testTypedStep(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-10.html")

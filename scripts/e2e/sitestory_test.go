@@ -16,14 +16,14 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// The first page of the site tells a story.
+// testSiteStory covers the step-by-step story on the site's front page.
 func testSiteStory(t *testing.T, dir string) {
 	t.Run("recording", func(t *testing.T) { runNodeTests(t, "story.test.mjs", dir) })
 	t.Run("phone", func(t *testing.T) { testStoryOnPhone(t, dir) })
 	t.Run("picture", func(t *testing.T) { testStoryInReadme(t, dir) })
 }
 
-// The README shows a step of the story in both themes. With the flag -picture, the test takes these pictures again.
+// The README must show a screenshot of the story in both themes. Pass -picture to retake them.
 func testStoryInReadme(t *testing.T, dir string) {
 	const title = "Two cars want the last space. Who gets in?"
 	server, _ := serveSite(t, dir, false)
@@ -51,7 +51,7 @@ func testStoryInReadme(t *testing.T, dir string) {
 	}
 }
 
-// emulateStoryTheme lets the browser prefer a theme, and no motion.
+// emulateStoryTheme sets the preferred colour scheme and turns on reduced motion.
 func (p *tab) emulateStoryTheme(theme string) {
 	p.t.Helper()
 	p.do(call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
@@ -59,7 +59,7 @@ func (p *tab) emulateStoryTheme(theme string) {
 	}}))
 }
 
-// serveSiteSlowly serves the site, but holds the program back until the test calls release.
+// serveSiteSlowly serves the site, but stalls requests for the WebAssembly program until release is called.
 func serveSiteSlowly(t *testing.T, dir string) (address string, release func()) {
 	released, files := make(chan struct{}), http.FileServer(http.Dir(dir))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -80,7 +80,7 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p := openAddress(t, browser, "the site", address)
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.wantStep("Three computers share one parking lot.", 4)
-	p.click("Let the taxi in") // the page follows when the program is there
+	p.click("Let the taxi in") // takes effect once the program arrives
 	release()
 	p.wantStep("larry lets the taxi in", 4)
 	p.awaitText("#commands", "larry> gate 1 enter TAXIok")
@@ -126,13 +126,14 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p.wantClean()
 
 	for _, path := range []string{"/", "/index.html"} {
-		old := openAddress(t, browser, "the site", address+"/version.js") // Navigate would wait for the page that forwards
+		old := openAddress(t, browser, "the site", address+"/version.js") // start elsewhere: Navigate would wait on the redirecting page
 		evaluate[bool](old, fmt.Sprintf(`!void setTimeout(() => location.assign(%q))`, path+"#run=abc"))
 		old.await("a link to a run leads to free play", `location.pathname + location.hash === '/play.html#run=abc'`)
 	}
 }
 
-// wantStep waits for a step of the story, and checks its picture and that everything fits on the screen.
+// wantStep waits for the story step with this title. It checks the number of cars and controls, and that everything
+// fits on screen.
 func (p *tab) wantStep(title string, cars int) {
 	p.t.Helper()
 	p.awaitText("h1", title)
@@ -152,7 +153,7 @@ func (p *tab) wantStep(title string, cars int) {
 	}
 }
 
-// checkStoryAccessibility runs axe-core in both themes, if the variable AXE_CORE names its script.
+// checkStoryAccessibility is like checkAccessibility, but for the story and write.html.
 func (p *tab) checkStoryAccessibility() {
 	p.t.Helper()
 	if !p.loadAxe() {

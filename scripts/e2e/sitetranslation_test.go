@@ -11,7 +11,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// translateScript imitates a browser's translation: it puts ¤ before each text that lacks translate="no", and returns those texts.
+// translateScript fakes a browser's page translation. It prefixes ¤ to every text node outside translate="no", and
+// returns those texts.
 const translateScript = `(() => {
 	const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), texts = [];
 	for (let node; node = walker.nextNode();) {
@@ -23,7 +24,7 @@ const translateScript = `(() => {
 	return texts;
 })()`
 
-// verbatimText matches code, prompts, commands, and a plate or a name by itself.
+// verbatimText matches text that must not be translated: code, prompts, commands, and bare plates or node names.
 var verbatimText = regexp.MustCompile(`^code: |^(larry|gary|harry)(>| \d+$|$)|^(TAXI|VAN|WHITE)$|^track_entry|start NAME`)
 
 func testSiteTranslation(t *testing.T, dir string) {
@@ -78,7 +79,8 @@ func testSiteTranslation(t *testing.T, dir string) {
 	})
 }
 
-// translate translates the page, and checks that this has spared what students type or look for in the picture.
+// translate runs translateScript, and fails the test if it touched anything that students have to type or find in the
+// picture.
 func (p *tab) translate() {
 	p.t.Helper()
 	for _, text := range evaluate[[]string](p, translateScript) {

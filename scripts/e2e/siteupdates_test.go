@@ -50,7 +50,8 @@ func (p *tab) writeCode(text string) {
 	p.send(text)
 }
 
-// The host lets the browser keep every file, so only a new address can bring a new script.
+// A reload must pick up a new build, and keep the student's code. The host makes every file cacheable, so this works
+// only if the scripts' URLs change.
 func testReloadBringsUpdate(t *testing.T, dir, updated string) {
 	browser := startBrowser(t)
 	for _, kind := range []string{"plain http", "service worker"} {
@@ -79,7 +80,7 @@ func testReloadBringsUpdate(t *testing.T, dir, updated string) {
 	}
 }
 
-// If the site is updated during the download, the page gets the rest of its scripts from the new build.
+// If the site is updated while the program downloads, the page must end up on the new build and start only one worker.
 func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	host := startClassHost(t, dir)
 	var workers atomic.Int32
@@ -103,14 +104,14 @@ func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	}
 }
 
-// While the pages are still those of the old build, the new service worker must not store them as its own.
+// Midway through an upload, the pages may still be the old build's. The new service worker must not cache them as its own.
 func testVisitDuringUpload(t *testing.T, dir, updated string) {
 	host, oldPages := startClassHost(t, updated), startClassHost(t, dir)
 	host.setFault(func(w http.ResponseWriter, r *http.Request) bool {
 		if !strings.HasSuffix(r.URL.Path, ".html") {
 			return false
 		}
-		w.Header().Set("Cache-Control", "no-store") // the two builds' files may have the same modification time
+		w.Header().Set("Cache-Control", "no-store") // the two builds' files may have the same mtime
 		oldPages.ServeHTTP(w, r)
 		return true
 	})

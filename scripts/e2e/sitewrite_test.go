@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// On write.html, learners write a merge, and the page attacks it.
+// testSiteWrite covers write.html, where learners write a merge function and the page searches for a counterexample.
 func testSiteWrite(t *testing.T, dir string) {
 	t.Run("algorithms", func(t *testing.T) { runNodeTests(t, "write.test.mjs", dir) })
 	t.Run("phone", func(t *testing.T) { testWritingOnPhone(t, dir) })
@@ -26,7 +26,7 @@ func testSiteWrite(t *testing.T, dir string) {
 	})
 }
 
-// attack replaces the learner's code, attacks it, and checks the outcome and some words of the result.
+// attack submits code, and checks that the result has the given outcome, contains words and is on screen.
 func (p *tab) attack(code, outcome, words string) {
 	p.t.Helper()
 	evaluate[bool](p, `(code => !void (code.focus(), code.select()))(document.querySelector('#code'))`)
@@ -41,7 +41,7 @@ func (p *tab) attack(code, outcome, words string) {
 		(box => box.top >= 0 && box.bottom <= innerHeight)(document.querySelector('#result h2').getBoundingClientRect())`)
 }
 
-// awaitLots waits until the story shows these states below the lots, and so many cars.
+// awaitLots waits for the page to show these states under the lots, and this many cars.
 func (p *tab) awaitLots(states string, cars int) {
 	p.t.Helper()
 	p.await(fmt.Sprintf("the lots show %s and %d cars", states, cars), fmt.Sprintf(`document.querySelectorAll('.car').length === %d &&
@@ -49,7 +49,7 @@ func (p *tab) awaitLots(states string, cars int) {
 }
 
 func testWritingOnPhone(t *testing.T, dir string) {
-	address, _ := serveSiteSlowly(t, dir) // the page must work while the program does not arrive
+	address, _ := serveSiteSlowly(t, dir) // never released: this page mustn't need the program
 	p := openAddress(t, startBrowser(t), "the site", address+"/write.html#list")
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.awaitText("#goal", "the plates in the lot")
@@ -65,7 +65,7 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.awaitLots(`["TAXI"] []`, 1)
 	p.awaitLots(`["TAXI"] ["TAXI"]`, 2)
 
-	// Only a browser tells the line of a syntax error, and can end a loop.
+	// These cases need a real browser, which can locate a syntax error and interrupt an infinite loop.
 	inLine5 := func(text string) string { return strings.Replace(first, "return [...state, plate];", text, 1) }
 	p.attack(inLine5("return [...state, plate;"), "error", "Line 5 has a syntax error")
 	p.attack(inLine5("return [“TAXI”];"), "error", "Line 5 has a syntax error: it has curly quotes")
@@ -74,8 +74,8 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.attack(inLine5(`throw new Error("<b>x</b>");`), "error", "enter fails on line 5: <b>x</b>")
 	p.checkStoryAccessibility()
 
-	// A long story fits on the screen, and its list follows the film.
-	p.emulateStoryTheme("light") // without motion, the film begins at its end
+	// A long counterexample must fit on screen, with its list of steps scrolled to the current one.
+	p.emulateStoryTheme("light") // reduced motion skips to the last step
 	p.attack(strings.Replace(answer, "new Set([...mine.removed, ...theirs.removed])", "mine.removed, ...theirs.removed", 1),
 		"broken", "Your merge is not idempotent")
 	p.await("the last step is current, and visible in a short list", `(list => {

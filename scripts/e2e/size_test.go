@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The linker drops the methods that nobody calls, unless the program can find any method by reflection, as a template
-// does. Then the program grows by a sixth.
+// The linker must be able to drop unused methods. Looking methods up by reflection, as templates do, prevents that and
+// makes the binary a sixth larger.
 func TestProgramLacksUnusedMethods(t *testing.T) {
 	program, err := os.ReadFile(parking)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A program has the names of all its functions, because stack traces need them.
+	// A Go binary contains the names of its functions, for stack traces.
 	has := func(method any) bool {
 		return bytes.Contains(program, []byte(runtime.FuncForPC(reflect.ValueOf(method).Pointer()).Name()))
 	}

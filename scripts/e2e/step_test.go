@@ -22,11 +22,12 @@ import (
 	"parking/scripts"
 )
 
-// In a terminal, a session leaves time to read, unless the user presses Enter. Then it suggests what to do next.
+// In a terminal, Enter must skip the pause that a session leaves for reading. The first session must end by suggesting
+// what to do next.
 func TestReaderSkipsPause(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), show.FirstSession+scripts.Ext)
-	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n" // its pause is longer than await waits
+	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n" // too long a pause for await to sit out
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func TestReaderSkipsPause(t *testing.T) {
 
 func TestStepWaitsForEnter(t *testing.T) {
 	t.Parallel()
-	const text = "start larry\nlarry> status\nlarry> spaces\nlarry> await members 1\n" // await needs no Enter
+	const text = "start larry\nlarry> status\nlarry> spaces\nlarry> await members 1\n" // "await" needs no Enter
 	for name, c := range map[string]struct {
 		input  string
 		code   int
@@ -89,18 +90,18 @@ func TestInterruptDuringStep(t *testing.T) {
 	}
 }
 
-// The transcript at a terminal does not contain the Enter keys that the user presses. When the demo ends, the
-// terminal has its old settings again.
+// With --step, key presses must not be echoed into the transcript, and the terminal's settings must be restored however
+// the demo exits.
 func TestStepsAtATerminal(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux lets the test read a terminal after its session has ended")
 	}
 	t.Parallel()
 	for name, c := range map[string]struct {
-		keys     []string // for each step
+		keys     []string // one entry per step
 		code     int
 		want     string
-		leftDirs int // number of temporary directories that the demo does not delete
+		leftDirs int // temporary directories left behind
 	}{
 		"a clicker":    {[]string{"\x1b[6~", " "}, 0, "start larry\nlarry> spaces\n100 spaces: 0 taken", 0},
 		"to the end":   {[]string{"\n", "\n"}, 0, "start larry\nlarry> spaces\n100 spaces: 0 taken, 100 free\ntest: 2 steps, 0 checks, ", 0},
@@ -120,7 +121,7 @@ func TestStepsAtATerminal(t *testing.T) {
 			}
 			d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\n"), "--step", "--no-color")
 			d.Stdin, d.Stdout = tty, tty
-			// Ctrl-Z stops the demo only if a shell with job control has started it.
+			// Ctrl-Z can stop the demo only under a shell with job control.
 			d.Path, d.Args = "/bin/sh", append([]string{"sh", "-mc", `"$@"; exit $?`, "sh"}, d.Args...)
 			d.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 			if err := d.Start(); err != nil {
@@ -148,7 +149,7 @@ func TestStepsAtATerminal(t *testing.T) {
 				t.Errorf("the demo left %v, %v", left, err)
 			}
 			tty.Close()
-			shown, _ := io.ReadAll(keyboard) // ignore the error at the end of a closed pseudo-terminal
+			shown, _ := io.ReadAll(keyboard) // reading a closed pty ends in an error
 			if got := strings.ReplaceAll(string(first)+string(shown), "\r\n", "\n"); !strings.HasPrefix(got, c.want) {
 				t.Errorf("the terminal shows\n%s\nwant\n%s", got, c.want)
 			}
@@ -156,7 +157,6 @@ func TestStepsAtATerminal(t *testing.T) {
 	}
 }
 
-// awaitState waits until the terminal has the wanted settings.
 func awaitState(t *testing.T, tty *os.File, want *term.State) {
 	t.Helper()
 	testkit.Await(t, "the terminal has its old settings again", func() bool {
@@ -168,14 +168,15 @@ func awaitState(t *testing.T, tty *os.File, want *term.State) {
 	})
 }
 
-// startInTerminal starts a demo in a terminal of its own. The function await blocks until the terminal shows a text.
+// startInTerminal starts a demo on its own pty. await consumes output up to and including text, and fails the test if
+// that takes more than 30 seconds.
 func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer, await func(text string)) {
 	t.Helper()
 	d = newDemo(t, args...)
 	d.Stderr = nil
 	screen, err := pty.StartWithSize(d.Cmd, &pty.Winsize{Rows: 50, Cols: 100})
 	testkit.Needs(t, "a pseudo-terminal", err)
-	// Close comes before Wait: on macOS, a session leader ends only when its terminal has no unread output.
+	// Close before Wait: on macOS, a session leader can't exit while its terminal has unread output.
 	t.Cleanup(func() { _ = d.Process.Kill(); screen.Close(); _ = d.Wait() })
 	var shown bytes.Buffer
 	return d, screen, func(text string) {

@@ -13,7 +13,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// play plays a session, and returns what the command story answers at its end.
+// play runs a session with real processes, and returns the output of "story" at its end.
 func play(t *testing.T, name, text string) (story string) {
 	t.Helper()
 	playSlots <- struct{}{}
@@ -40,7 +40,7 @@ func play(t *testing.T, name, text string) (story string) {
 	return answer.String()
 }
 
-// The command story writes what has happened as a new session. The new session passes, too, with the same ledger.
+// The session that "story" writes must itself pass, and must use the original's ledger.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	for _, start := range []string{"move", "partition", "partition --ledger raft", "pause", "restart"} {
@@ -57,7 +57,8 @@ func TestStories(t *testing.T) {
 	}
 }
 
-// A story keeps a fault that was kept, also if nodes restart on both sides, and if all nodes of a link are dead at the heal.
+// A story must reproduce kept faults, even if a node restarts during one, or both ends of the link are dead when it is
+// healed.
 func TestStoryOfKeptFaults(t *testing.T) {
 	t.Parallel()
 	story := play(t, "kept.park", `start ann ben cay

@@ -18,11 +18,12 @@ import (
 
 const updateData = "scripts/e2e/testdata/update/"
 
-// typedLine matches a command in the sessions of updateData. The groups are the step, the command, and the comment.
+// typedLine matches a command step in the sessions under updateData. It captures the step, its command and any trailing
+// comment.
 var typedLine = regexp.MustCompile(`(?m)^((?:! )?\w+> (.*?))(?:  +# (.*))?$`)
 
-// If this test fails for a new command, add the command to commands.park. If TestUpdatedSessionsPlay then fails, add what
-// varies in its answer to repl/lab/session/varying.go.
+// commands.park must exercise every command, so add new ones to it. If TestUpdatedSessionsPlay then fails, describe the
+// parts of the answer that vary in repl/lab/session/varying.go.
 func TestUpdateTriesEachCommand(t *testing.T) {
 	t.Parallel()
 	var tried []string
@@ -40,7 +41,7 @@ func TestUpdateTriesEachCommand(t *testing.T) {
 	}
 }
 
-// commandNames returns the names in the table of commands.
+// commandNames returns the commands that "help" lists.
 func commandNames(t *testing.T) (names []string) {
 	t.Helper()
 	var help bytes.Buffer
@@ -54,7 +55,7 @@ func commandNames(t *testing.T) (names []string) {
 	return names
 }
 
-// readyNode has what the command help needs of a node.
+// readyNode is a stub with just enough methods for "help".
 type readyNode struct{ repl.Node }
 
 func (readyNode) Name() string { return "larry" }
@@ -65,7 +66,8 @@ func (readyNode) Ready() <-chan struct{} {
 	return ready
 }
 
-// What --update writes, parking demo plays: for each command, under both ledgers, as words and as fields.
+// A session rewritten by --update must pass when played again. This covers every command under both ledgers, with text
+// and JSON field expectations.
 func TestUpdatedSessionsPlay(t *testing.T) {
 	testkit.NeedsLong(t, "races the timeouts of real processes, such as those of cookie rotate")
 	t.Parallel()
@@ -95,7 +97,7 @@ func TestUpdatedSessionsPlay(t *testing.T) {
 	}
 }
 
-// wantFacts checks that the comment of each command in a session is among the expectations of the updated session.
+// wantFacts checks that each command's trailing comment in session appears among its expectations in updated.
 func wantFacts(t *testing.T, session, updated, ledger string) {
 	t.Helper()
 	expectations := typedLine.Split(updated, -1)[1:]

@@ -29,8 +29,9 @@ import (
 // lastRelease is the commit of 0.7.0.
 const lastRelease = "cb9c2a26"
 
-// Three nodes of the last release restart in turn with this version, on their data directories and under a kept delay,
-// while users record entries. Each mixed cluster must do all its work, and get over a partition between the versions.
+// A rolling upgrade from the last release must not lose a confirmed entry or a kept fault. Three nodes restart in turn
+// on their data directories, under load. Each mixed-version cluster must keep working, and recover from a partition
+// between the versions.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old := buildRelease(t, lastRelease)
@@ -42,8 +43,8 @@ func TestRollingUpgrade(t *testing.T) {
 			u.must("gary", delay)
 			u.install(parking)
 			for _, step := range []struct{ upgraded, isolated, cutter, healer string }{
-				{"larry", "larry", "gary", "larry"}, // an old node cuts the only new one off
-				{"gary", "harry", "larry", "harry"}, // a new node cuts the only old one off
+				{"larry", "larry", "gary", "larry"}, // an old node isolates the only new one
+				{"gary", "harry", "larry", "harry"}, // a new node isolates the only old one
 			} {
 				u.duringEntries(func() { u.restart(step.upgraded) })
 				if faults := u.must(step.upgraded, "faults").Get("faults.#.what").Raw; !strings.Contains(faults, "delay 5ms") {
@@ -63,7 +64,7 @@ func TestRollingUpgrade(t *testing.T) {
 			u.duringEntries(func() { u.restart("harry") })
 			u.wantLot()
 
-			// Only the disks have the lot now, and both versions have written to each.
+			// Kill all nodes, so the lot must be recovered from disks that both versions have written.
 			for _, n := range u.group.Running() {
 				u.check(n.End(u.ctx, syscall.SIGKILL))
 			}
@@ -74,7 +75,7 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Run("newcomer", func(t *testing.T) { testNewcomerAtRelease(t, old) })
 }
 
-// A node without --sname gets a free name from nodes of the last release, at its first try.
+// A node that joins the last release's nodes without --sname must get a free name on its first try.
 func testNewcomerAtRelease(t *testing.T, old string) {
 	command := func(program, dir string, args ...string) *exec.Cmd {
 		c := exec.Command(program, args...)
@@ -97,7 +98,7 @@ func testNewcomerAtRelease(t *testing.T, old string) {
 	}
 }
 
-// buildRelease builds the program of a commit, and returns its path.
+// buildRelease builds parking at commit and returns the binary's path.
 func buildRelease(t *testing.T, commit string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -112,16 +113,16 @@ func buildRelease(t *testing.T, commit string) string {
 
 var upgradeNames = []string{"larry", "gary", "harry"}
 
-// An upgrade has real nodes, and the answers that their users got.
+// An upgrade is a cluster of real processes, with a record of the answers that its users got.
 type upgrade struct {
 	t       *testing.T
 	ctx     context.Context
 	ledger  string
-	program string // a symbolic link to the installed version
+	program string // symlink to the installed version
 	group   *process.Group
 
 	mu      sync.Mutex
-	answers map[string]error // to the entry of each plate
+	answers map[string]error // result of each plate's entry
 }
 
 func startUpgrade(t *testing.T, old, ledger string) *upgrade {
@@ -141,7 +142,7 @@ func (u *upgrade) check(err error) {
 	}
 }
 
-// install chooses the program for all later starts.
+// install sets the binary that nodes run from their next start.
 func (u *upgrade) install(program string) {
 	u.check(errors.Join(os.RemoveAll(u.program), os.Symlink(program, u.program)))
 }
@@ -154,7 +155,7 @@ func (u *upgrade) startAll() {
 
 func (u *upgrade) restart(name string) {
 	before := u.group.Find(name)
-	u.check(syscall.Kill(before.PID(), syscall.SIGTERM)) // unlike Restart, this does not disconnect the users first
+	u.check(syscall.Kill(before.PID(), syscall.SIGTERM)) // unlike Restart, doesn't disconnect the users first
 	u.check(before.AwaitEnd(u.ctx))
 	u.check(before.CheckExit(128 + int(syscall.SIGTERM)))
 	u.check(u.group.Restart(u.ctx, name))
@@ -173,7 +174,7 @@ func (u *upgrade) must(name, line string) gjson.Result {
 	return gjson.Parse(answer.String())
 }
 
-// enter types a command with a new plate in place of PLATE, and notes the answer.
+// enter runs command with PLATE replaced by a fresh plate, and records the result.
 func (u *upgrade) enter(name, command string) (plate string, err error) {
 	u.mu.Lock()
 	plate = fmt.Sprint(name, len(u.answers))
@@ -187,7 +188,7 @@ func (u *upgrade) enter(name, command string) (plate string, err error) {
 	return plate, err
 }
 
-// awaitEntry waits until a node accepts an entry.
+// awaitEntry retries entries at a node until one succeeds.
 func (u *upgrade) awaitEntry(name string) {
 	u.t.Helper()
 	testkit.Await(u.t, name+" accepts an entry", func() bool {
@@ -228,8 +229,8 @@ func (u *upgrade) settle() {
 	u.must("larry", "await converged 1m")
 }
 
-// wantTeamwork checks the messages whose failure a fault would excuse, or a pull would hide: each node calls a gate on
-// each node, and pushes changes to the others.
+// wantTeamwork checks that gate calls and, under crdt, pushes work between every pair of nodes. Elsewhere in the test,
+// a fault could excuse a failed call, and a pull could mask a lost push.
 func (u *upgrade) wantTeamwork() {
 	u.must("gary", "rebalance")
 	for _, name := range upgradeNames {
@@ -245,7 +246,7 @@ func (u *upgrade) wantTeamwork() {
 		if u.ledger == node.RaftLedger {
 			continue
 		}
-		testkit.Await(u.t, "gossip brings an entry of "+name+" to both other nodes", func() bool { // a pull may be faster
+		testkit.Await(u.t, "gossip brings an entry of "+name+" to both other nodes", func() bool { // retry if a pull won
 			plate, err := u.enter(name, "track_entry PLATE 1")
 			u.check(err)
 			for _, other := range upgradeNames {
@@ -256,7 +257,7 @@ func (u *upgrade) wantTeamwork() {
 	}
 }
 
-// wantLot compares the lot of each node with the answers that users got, and asks each node for a verdict.
+// wantLot checks each node's lot against the answers that users got, and that its verdict is "kept".
 func (u *upgrade) wantLot() {
 	for _, name := range upgradeNames {
 		isInside := make(map[string]bool)
@@ -273,7 +274,7 @@ func (u *upgrade) wantLot() {
 		if len(isInside) > 0 {
 			u.t.Errorf("%s also has %v", name, isInside)
 		}
-		// Right after a restart, a gate can still be moving, and the verdict is inconclusive until it has arrived.
+		// Just after a restart a gate may still be moving, which makes the verdict inconclusive.
 		var verdict gjson.Result
 		testkit.Poll(testkit.Patience, func() bool {
 			verdict = u.must(name, "verdict")

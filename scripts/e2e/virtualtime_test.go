@@ -13,18 +13,18 @@ import (
 	browsertab "parking/repl/lab/tab"
 )
 
-// needsProcesses matches the steps that simulated nodes cannot play as processes do.
+// needsProcesses matches session steps that behave differently on simulated nodes than on real processes.
 var needsProcesses = regexp.MustCompile(`(?m)^\W*\w+> (pause|cookie|save|load)\b|^start .*--cookie`)
 
-// inVirtualTime runs f in a bubble of testing/synctest, where a busy computer changes no timeout.
+// inVirtualTime runs f in a synctest bubble, where a busy machine can't cause timeouts.
 func inVirtualTime(t *testing.T, f func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
-		defer time.Sleep(time.Minute) // the last probes and delayed packets wait for timers
+		defer time.Sleep(time.Minute) // virtual time stops on return, so let probes and delayed packets finish first
 		f(t)
 	})
 }
 
-// simulate plays a script with the nodes of a browser tab.
+// simulate plays script on simulated nodes, the kind that the site runs in a browser tab. Call it inside inVirtualTime.
 func simulate(t *testing.T, script *session.Script, opt session.Options, ledger string) error {
 	nodes, stop, err := browsertab.Simulate(ledger)
 	if err != nil {
@@ -34,7 +34,8 @@ func simulate(t *testing.T, script *session.Script, opt session.Options, ledger 
 	return session.Play(t.Context(), opt, script, nodes, ledger).Err
 }
 
-// wantSimulatedPass plays a session in virtual time, under crdt unless it asks for raft. It returns the player's notes.
+// wantSimulatedPass fails the test unless the session at path passes in virtual time, under the ledger it asks for or
+// else crdt. It returns the notes printed along the way.
 func wantSimulatedPass(t *testing.T, path string) (notes string) {
 	script, err := parse(path)
 	if err != nil {
