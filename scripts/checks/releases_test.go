@@ -135,7 +135,7 @@ func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	return dir, nil
 }
 
-// A release must fail if a dependency has no licence file.
+// If a dependency has no licence file, scripts/licences must fail, which stops the release.
 func TestLibraryWithoutLicence(t *testing.T) {
 	t.Parallel()
 	const library = "github.com/tidwall/match"

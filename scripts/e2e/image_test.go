@@ -144,7 +144,8 @@ func TestComposeVolumes(t *testing.T) {
 	}
 }
 
-// Archives and images must ship a licence for Go and for every module in the binary's build info.
+// scripts/licences, which supplies the archives and images, must collect a licence for Go and for every module in the
+// binary's build info.
 func TestLicences(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	t.Parallel()
