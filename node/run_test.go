@@ -199,7 +199,8 @@ func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
 	}
 }
 
-// A slow member can delay Ready although the group could already serve a read, so a joining node must ask the ledger.
+// A joining node must pass CatchUp on to the ledger instead of waiting for Ready. One slow member can delay Ready even
+// though the Raft group could already serve the read.
 func TestCatchUpWhileJoining(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		_, silent := simcluster.Config(t, c.Net, "gary", 7002)
@@ -224,7 +225,8 @@ func TestCatchUpWhileJoining(t *testing.T) {
 	})
 }
 
-// awaitChange waits until holds returns true, checking it only when Changed fires.
+// awaitChange waits until holds returns true, rechecking it each time Changed fires. It fails the test after a minute
+// without a change.
 func awaitChange(t *testing.T, n *node.Node, what string, holds func() bool) {
 	t.Helper()
 	for changed := n.Changed(); !holds(); changed = n.Changed() {
@@ -236,7 +238,8 @@ func awaitChange(t *testing.T, n *node.Node, what string, holds func() bool) {
 	}
 }
 
-// Members is empty until Ready, so a program that waits for members from the start needs a wake-up at that point.
+// Changed must fire when the node becomes ready. Members is empty until then, so a program that is already waiting for
+// members needs the wake-up.
 func TestChangedFiresAtReady(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
@@ -249,7 +252,8 @@ func TestChangedFiresAtReady(t *testing.T) {
 	})
 }
 
-// Under Raft, a node starts a gate only after its claim has been applied, so the claim's wake-up comes too early.
+// Changed must fire when a local gate starts. Under Raft the gate starts only after its claim has been applied, so the
+// claim's own signal comes too early.
 func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		start := func(name string, port int, join ...string) *node.Node {

@@ -14,7 +14,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Only root can give a file away, and root is never denied access, so the test supplies the error.
+// A permission error must suggest chown only for another user's files inside a directory that the user owns. The test
+// fakes the error, because only root can chown a file and root is never denied access.
 func TestAdviceForAnotherUsersFile(t *testing.T) {
 	const user, other = 12345, 12346
 	home := testkit.ShortDir(t)

@@ -170,7 +170,7 @@ func TestLoadFileOfAnotherUser(t *testing.T) {
 	}
 }
 
-// Only Load creates a missing file, so only its error advises removing one.
+// Only Load's error may advise removing an invalid file, because Read and Replace wouldn't create a new one.
 func TestAdviceToRemoveFile(t *testing.T) {
 	for _, text := range []string{"", strings.Repeat("x", MaxLen+1)} {
 		path := filepath.Join(t.TempDir(), "cookie")

@@ -114,7 +114,7 @@ func TestReplaceAnotherUsersFile(t *testing.T) {
 	}
 }
 
-// In a sticky directory such as /tmp, only root can replace another user's file.
+// In a sticky directory such as /tmp, the file must count as replaceable by its owner and by root, but not by other users.
 func TestStickyDirectory(t *testing.T) {
 	path := cookieIn(t, "old")
 	me, other := os.Getuid(), os.Getuid()+1

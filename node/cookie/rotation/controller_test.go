@@ -77,7 +77,8 @@ func TestRotateAgainAndAgain(t *testing.T) {
 	})
 }
 
-// Key derivation is deliberately slow, so a node that repeated it at every step could time out on a busy machine.
+// Each node must derive a new cookie's keys only once. Derivation is deliberately slow, so repeating it at every step
+// could time out on a busy machine.
 func TestEachNodeDerivesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary", "larry", "moe")
@@ -244,7 +245,7 @@ func TestEachRefusalOfRotation(t *testing.T) {
 	}
 }
 
-// A step from a newer version must be refused without changing the cookie.
+// A rotation step that this version doesn't know, as a newer one might send, must be refused without changing the cookie.
 func TestUnknownStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")
@@ -256,7 +257,7 @@ func TestUnknownStep(t *testing.T) {
 	})
 }
 
-// A node must report the rotation's coordinator from the first step until the rotation times out.
+// Rotating must return the coordinator's name from a rotation's first step until the rotation times out.
 func TestCoordinatorIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary", "moe")

@@ -31,7 +31,7 @@ func newInput(k inputKind, rotation uint64, coordinator, text string) input {
 	return in
 }
 
-// stepInput returns a step of rotation 1, coordinated by larry.
+// stepInput returns an input for rotation 1, coordinated by larry.
 func stepInput(k inputKind, text string) input { return newInput(k, 1, "larry", text) }
 
 type fakeNode struct {
@@ -91,7 +91,8 @@ func (e effects) String() string {
 	return strings.Join(all, ", ")
 }
 
-// Each case feeds its inputs in order to a node that starts with the cookie "a".
+// Each input must produce the expected state and effects, and a refused one must leave the state unchanged. Every case
+// starts with the cookie "a".
 func TestSteps(t *testing.T) {
 	type step struct {
 		after   time.Duration // time since the previous step
