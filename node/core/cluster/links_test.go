@@ -37,7 +37,7 @@ func TestLinksFollowMembers(t *testing.T) {
 			if c.members != "" {
 				members = strings.Split(c.members, ", ")
 			}
-			time.Sleep(keepAliveTimeout) // until then, a new member can't be declared dead
+			time.Sleep(keepAliveTimeout) // wait out the grace period for new members
 			l.sees(members...)
 			k, linked := l.Link("gary")
 			client, called := l.Client("gary")
@@ -85,7 +85,7 @@ func TestLinksFollowMembers(t *testing.T) {
 	})
 }
 
-// A process that dies must be marked failed immediately, but one whose streams are merely reopened must not.
+// A process that dies must be marked failed immediately, but not one whose streams are merely reopened by Renew.
 func TestBrokenStreams(t *testing.T) {
 	inLab(t, func(l *lab) {
 		for id := uint64(2); id < 5; id++ {
@@ -210,8 +210,8 @@ func TestEachNodeIsWatched(t *testing.T) {
 	}
 }
 
-// A node must report each death it detects twice in a large cluster, and not at all in a small one. The set of nodes it
-// watches must follow the cluster's size.
+// In a large cluster, a node must broadcast two reports of each death that it detects; in a small one, none. The set of
+// nodes it watches must adapt as the cluster grows and shrinks.
 func TestDeathsInLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
 		many := func(n int, more ...string) (all []string) { // filler nodes, unwatched because they sort before larry
@@ -261,7 +261,7 @@ func TestReportedDeaths(t *testing.T) {
 		k.unwatch() // keep larry from detecting the death itself
 		synctest.Wait()
 		gary.stop()
-		for range 2 * maxDeathChecks { // false reports must not use up the limit on checks
+		for range 2 * maxDeathChecks { // false reports must not crowd out the true one below
 			for _, d := range []member.Death{{Name: "gary", Incarnation: 1}, {Name: "moe", Incarnation: 3}, {Name: "bob", Incarnation: 2}} {
 				l.agent.deaths <- d
 			}

@@ -465,7 +465,7 @@ func TestEachAnswerToEachCall(t *testing.T) {
 	})
 }
 
-// An order from a newer version must be refused as a usage error.
+// A gate order of an unknown kind, as a newer version might send, must be refused as a usage error.
 func TestUnknownOrder(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, _, _, larry *gateNode) {
 		if err := larry.client.sendOrder(t.Context(), "gary", &wire.OrderRequest{Gate: 1}); !errors.Is(err, lot.Usage) {

@@ -10,8 +10,8 @@ import (
 	"parking/node/member"
 )
 
-// A node that started alone must not be ready while it can't pull from a member that may have the lot. A member that
-// started by joining this node doesn't count. Like version 0.3.0, the lab's nodes don't serve the census RPC.
+// A node that started alone must not be ready while it can't pull from a member that may hold the lot's data. A member that
+// started by joining this node doesn't count. As in version 0.3.0, the nodes in this test don't serve the census RPC.
 func TestLoneNodeAwaitsLot(t *testing.T) {
 	for _, isFounder := range []bool{true, false} {
 		inLab(t, func(l *lab) {
@@ -53,7 +53,8 @@ func TestStartBesideSlowMember(t *testing.T) {
 	})
 }
 
-// A starting node must not offer the lot before it has it, yet nodes that start together must not wait for each other.
+// A starting node must not offer its replica as the lot until it has pulled from a peer, yet nodes that start together
+// must not wait for each other.
 func TestNodesThatStartTogether(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, gary := l.start("larry", 1, nil), l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
@@ -66,8 +67,8 @@ func TestNodesThatStartTogether(t *testing.T) {
 	})
 }
 
-// Under Raft, a node must take a census only while it is empty and has a silent member. Reporting that it isn't ready
-// is left to the ledger.
+// Under Raft, a node must look for the lot (take a census) only while its replica is empty and a member is silent. The
+// census must not affect readiness, which is left to the ledger.
 func TestCensusWithSharedLog(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("gary", 2).host.Freeze(true)

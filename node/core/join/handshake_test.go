@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// For a silent host on the LAN, Linux reports EHOSTUNREACH and macOS EHOSTDOWN.
+// The error for an unresponsive host on the LAN must advise checking the address. Linux reports EHOSTUNREACH in that
+// case, and macOS EHOSTDOWN.
 func TestSilentHostGetsAdvice(t *testing.T) {
 	at := netip.MustParseAddrPort("192.0.2.5:7946")
 	for _, errno := range []syscall.Errno{syscall.EHOSTUNREACH, syscall.EHOSTDOWN} {

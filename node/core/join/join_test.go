@@ -350,8 +350,8 @@ func TestNeighbours(t *testing.T) {
 	})
 }
 
-// When two clusters meet, whether through a handshake or through Serf, the younger cluster's node must adopt the older
-// one's settings.
+// When two clusters meet, whether through a handshake or through Serf, the node from the younger cluster must adopt the
+// older cluster's settings.
 func TestClustersMerge(t *testing.T) {
 	for what, meet := range map[string]func(larry, gary *node){
 		"larry has called gary": func(_, gary *node) { gary.search.callers <- addr(1) },

@@ -62,7 +62,7 @@ type node struct {
 	lag      time.Duration            // how long Hello takes
 	rotating string
 	log      []string // calls made to the fakes; see takeLog
-	held     int      // Holds not yet released
+	held     int      // calls to Hold minus calls to Release
 	notices  []string
 }
 
@@ -192,7 +192,7 @@ func (h handler) Hello(ctx context.Context, req *connect.Request[wire.HelloReque
 	return reply, err
 }
 
-// inLab runs f in virtual time, then stops every node and checks that it released its gates.
+// inLab runs f in virtual time, then stops every node and checks that its calls to Hold and Release are balanced.
 func inLab(t *testing.T, f func(l *lab)) {
 	synctest.Test(t, func(t *testing.T) {
 		keys, err := credential.FromSecret([]byte(strings.Repeat("k", credential.SecretSize)))

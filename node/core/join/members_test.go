@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// mark sets who's status in the member list of every other node that knows it.
+// mark sets a node's status in the member list of every other node that knows it.
 func (l *lab) mark(who *node, status member.Status) {
 	l.set(func() {
 		for _, n := range l.nodes {
@@ -63,8 +63,8 @@ func TestLiveMembersReturn(t *testing.T) {
 	})
 }
 
-// In a large cluster, a failed member must get one round to refute before it is redialled, unless a heal asks for an
-// immediate check.
+// In a large cluster, a failed member must get one reconnect round to refute its failure before it is redialled.
+// Reconnect, which is called after a heal, must skip that wait.
 func TestReconnectWaitsForRefutation(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -85,7 +85,7 @@ func TestReconnectWaitsForRefutation(t *testing.T) {
 			})
 			synctest.Wait()
 		}
-		larry.Reconnect() // starts a round now
+		larry.Reconnect() // start a round now, so that its timing is known
 		synctest.Wait()
 		fail()
 		l.sleep(reconnectInterval * 3 / 2)
@@ -101,8 +101,8 @@ func TestReconnectWaitsForRefutation(t *testing.T) {
 	})
 }
 
-// A node that couldn't pull a member's state must say so and keep retrying. It must hold its gates meanwhile, but only
-// for maxClaimDelay.
+// A node that couldn't pull a member's state must say so and keep retrying. Meanwhile it must put off claiming gates,
+// but for no longer than maxClaimDelay.
 func TestMissingStates(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("larry", 1)
@@ -166,7 +166,7 @@ func (l *lab) otherCookie(name string, at uint64) *node {
 	return l.found(name, at)
 }
 
-// When two starting nodes claim the same name, the lower incarnation must keep it.
+// When two starting nodes claim the same name, the one with the lower incarnation must keep it.
 func TestTwoNodesOfOneName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("larry", 1)
@@ -294,8 +294,8 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 	})
 }
 
-// Two processes are called gary, and larry has only ever listed one. It must eventually evict the other, and do so
-// sooner if that one has the higher incarnation.
+// When two processes are called gary and larry has only ever listed one of them, larry must eventually evict the
+// unlisted one, and sooner if it has the higher incarnation.
 func TestTieOfNamesakes(t *testing.T) {
 	for listed, mustEnd := range map[uint64]bool{2: true, 4: false} {
 		t.Run(fmt.Sprint(listed), func(t *testing.T) {

@@ -32,7 +32,7 @@ func TestChoiceOfName(t *testing.T) {
 
 func TestSuggestedName(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.start("larry", 1, nil) // not yet redialling, so harry stays silent
+		larry := l.start("larry", 1, nil) // never joins, so it doesn't redial harry and find it gone
 		l.set(func() {
 			larry.list(
 				member.Member{Name: "gary", Addr: "10.0.0.2:7000", Incarnation: 2, Status: member.Left},

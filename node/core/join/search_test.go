@@ -204,8 +204,8 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// A silent address from Seeds must be retried with exponential backoff, and one from Join at a fixed interval. At most
-// maxHandshakes may be in flight.
+// An unresponsive address must be retried with exponential backoff if it came from Seeds, and at a fixed interval if it
+// is in Config.Join. At most maxHandshakes handshakes may be in flight.
 func TestIntervals(t *testing.T) {
 	const named = "10.0.0.9:7000"
 	inWorld(t, func(cfg *Config) { cfg.Join = []string{named} }, func(ctx context.Context, w *world) {

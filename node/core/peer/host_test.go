@@ -169,7 +169,7 @@ func TestLinkReconnects(t *testing.T) {
 				t.Errorf("%d connections are open, want 1 for all calls", n)
 			}
 			s.stop()
-			time.Sleep(time.Second) // let the link notice
+			time.Sleep(time.Second) // let the link notice the shutdown
 		}
 		s.start(certify(t, "k", "gary", 9))
 		ctx, cancel := context.WithCancel(t.Context())

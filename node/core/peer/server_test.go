@@ -153,7 +153,7 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// A malformed message or a handler error must close the lane, but only the former may be reported as a refusal.
+// A malformed message or a handler error must close the lane, but only malformed messages may be reported as refusals.
 func TestLanesWithFaults(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		pushed := 0
