@@ -13,7 +13,8 @@ import (
 
 const next = "5ffa49192afa42ba" // the new cookie's fingerprint
 
-// ChangeCookie must relist the node under the new fingerprint with a working socket, and free its name under the old cookie.
+// After ChangeCookie, the node must be listed under the new fingerprint with a working socket, and its name must be
+// free under the old cookie.
 func TestChangeCookie(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := reserve(t, dir, id("larry"))

@@ -35,7 +35,7 @@ func TestInterruptedCalls(t *testing.T) {
 	})
 }
 
-// CIFS and FUSE flush a file on close, so close can fail with EINTR too.
+// ReplaceFile must succeed even if close fails with EINTR, as it can on CIFS and FUSE, which flush a file on close.
 func TestInterruptedClose(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"close"}, Error: "EINTR", When: "1", Files: []string{"larry.tmp"}}
 	fulldisk.Inject(t, fault, func(dir string) {

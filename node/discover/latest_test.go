@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Beyond maxPorts port files, List must remove the oldest.
+// When there are more than maxPorts port files, List must remove the oldest.
 func TestListKeepsLatestPorts(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	reserve(t, dir, id("larry")) // creates the directory
@@ -58,7 +58,7 @@ func TestEntryHasLatestRetiredCookies(t *testing.T) {
 	}
 }
 
-// After repeated kills, a reservation must get the most recent process's port, not an earlier one's.
+// After a node has been killed several times, a new reservation must get the port of the most recent process.
 func TestPortOfKilledProcess(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	for port := 7946; port < 7950; port++ {

@@ -120,8 +120,8 @@ func TestMalformedClaims(t *testing.T) {
 	}
 }
 
-// The longest name in the longest allowed directory must still give a usable socket path. A longer directory must get a
-// clear error.
+// The longest name in the longest allowed directory must still give a usable socket path. A longer directory path must
+// be refused with a clear error.
 func TestSocketPathLength(t *testing.T) {
 	base := testkit.ShortDir(t)
 	name := strings.Repeat("n", 32)

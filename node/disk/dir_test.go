@@ -47,7 +47,7 @@ func TestBadDirectories(t *testing.T) {
 	segment, snapshot := fileName(2, segmentExt), fileName(2, snapshotExt)
 	for name, c := range map[string]struct {
 		file   string
-		change func([]byte) []byte // nil removes the file
+		change func([]byte) []byte // edits the file's contents; if nil, the file is removed
 		want   string
 	}{
 		"newer version":  {formatFile, func([]byte) []byte { return []byte("parking data 2\nanything else\n") }, "(format 2, but this version reads only format 1); upgrade parking"},

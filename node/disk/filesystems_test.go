@@ -30,7 +30,7 @@ func TestInterruptedCalls(t *testing.T) {
 	})
 }
 
-// A retried fdatasync would succeed even though the failed one may have dropped the data.
+// A failed fdatasync must not be retried. The retry would succeed even though the first call may have dropped the data.
 func TestFailedSyncIsNotRepeated(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"fdatasync"}, Error: "EIO", When: "1", Files: []string{fileName(1, segmentExt)}}
 	fulldisk.Inject(t, fault, func(path string) {

@@ -58,8 +58,8 @@ func fill(t *testing.T, j *Journal, first, last int) {
 	}
 }
 
-// Successive processes append, sync and compact until a kill, a power cut or a failed sync. Each must recover every
-// record that an earlier one synced or read, and after a mere kill, the unsynced ones too.
+// After a kill, a power cut or a failed sync, the next process must recover every record that an earlier one synced or
+// read. After a kill, it must recover the unsynced records too.
 func TestCrashes(t *testing.T) {
 	seed := testkit.SeedFrom(t, *seedFlag)
 	t.Logf("-seed=%d", seed)
@@ -188,7 +188,8 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// Compaction must keep the files small, but must not be requested while the journal is smaller than the lot.
+// Compaction must keep the files small, but NeedsSnapshot must not ask for it while the journal is smaller than a
+// snapshot of the lot would be.
 func TestCompaction(t *testing.T) {
 	fs := new(Memory)
 	j, _ := mustOpen(t, fs)
