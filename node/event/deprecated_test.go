@@ -29,7 +29,7 @@ func TestLaneAndServed(t *testing.T) {
 	}
 }
 
-// Emit is on the path of every change to the lot.
+// Emit must not allocate, because every change to the lot goes through it.
 func TestEmitDoesNotAllocate(t *testing.T) {
 	var bus Bus
 	bus.Applied.Attach(func(Applied) {})

@@ -61,8 +61,8 @@ func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	return payload
 }
 
-// Direct events must be used only in a cluster that is both large and busy. They must reach every member in one hop,
-// followed by two more copies per member in the gossip rounds.
+// Events must be sent directly, rather than gossiped, only in a cluster that is both large and busy. A direct event
+// must reach every member in one hop, and gossip rounds must add two copies per member.
 func TestDirectEvents(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -104,7 +104,8 @@ func TestDirectEvents(t *testing.T) {
 	}
 }
 
-// An occasional writer must use plain gossip even in a busy cluster, since no later event would reveal a loss.
+// An occasional writer must use plain gossip even in a busy cluster, since no later event would reveal that a direct
+// one was lost.
 func TestOccasionalWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 10)
@@ -159,7 +160,8 @@ func TestDeathInBusyCluster(t *testing.T) {
 	})
 }
 
-// Serf's queue yields intents first, but an agent's own event must still go out without waiting for a gossip round.
+// An agent's own event must go out without waiting for a gossip round, even though Serf's queue puts join and leave
+// intents first.
 func TestEventBehindIntents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

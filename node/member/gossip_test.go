@@ -238,7 +238,7 @@ func TestBurstInterval(t *testing.T) {
 	})
 }
 
-// The gossiper doesn't relay a direct event, so the next message needn't wait for the burst interval.
+// The gossiper must not relay a direct event, or make the next message wait for BurstInterval because of it.
 func TestNoPauseAfterDirectEvent(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.send("\x03\x84\xa2CC\xc3 direct")
@@ -286,7 +286,7 @@ func TestMaximumBurst(t *testing.T) {
 	})
 }
 
-// SendSoon is given only the payload's size, so the burst must leave room for Serf's overhead.
+// A message must be sent even though Serf's encoding makes it larger than the payload that was passed to SendSoon.
 func TestOverhead(t *testing.T) {
 	for _, size := range []int{0, 1, 200, member.MaxEvent} {
 		inGroup(t, 1, 1, func(g *group) {

@@ -143,8 +143,8 @@ func TestSerfLogsLevels(t *testing.T) {
 	})
 }
 
-// Plain Serf, as used by earlier releases, must deliver direct events with their coalesce flag intact, however far its
-// clock has advanced.
+// Plain Serf, as used by earlier releases, must deliver direct events however far its clock has advanced, and preserve
+// the coalesce flag that marks them.
 func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -38,8 +38,8 @@ func userEventMessage(t *testing.T, name, payload string) []byte {
 	return b.Bytes()
 }
 
-// As an event is relayed along a chain, each node must record its sender and its hop count, which saturates at 255.
-// Serf must always get the original, unstamped message.
+// As an event is relayed along a chain, each node must record who sent it and the hop count, which saturates at 255.
+// Serf must always get the original message, without the route stamp.
 func TestHopsAlongChain(t *testing.T) {
 	first := newRelay("n0")
 	message := userEventMessage(t, lotEvent, "change")
@@ -68,7 +68,7 @@ func TestHopsAlongChain(t *testing.T) {
 	}
 }
 
-// Only lot events may be stamped, and only if the packet has room.
+// A route stamp may be appended only to lot events, and only if the packet has room.
 func TestStampsFit(t *testing.T) {
 	change, other := userEventMessage(t, lotEvent, "change"), userEventMessage(t, deathEvent, "death")
 	const overhead = 3
@@ -126,7 +126,7 @@ func newRelay(name string, queue ...[]byte) *routeTracker {
 	return r
 }
 
-// In a busy cluster, a copy that arrives half a second late must still hit the cache.
+// A duplicate that arrives 100 events late, about half a second in a busy cluster, must still hit the decoder's cache.
 func TestLateCopyIsNotDecodedAgain(t *testing.T) {
 	r := newRelay("larry")
 	stamped := func(i int) []byte {

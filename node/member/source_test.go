@@ -26,7 +26,8 @@ func TestSourceOnThisHost(t *testing.T) {
 	}
 }
 
-// 192.0.2.1 is reserved for documentation, so it can't be one of this host's addresses.
+// The source address for another host must be a valid one that differs from the destination. 192.0.2.1 is reserved for
+// documentation, so it can't belong to this host.
 func TestSourceToAnotherHost(t *testing.T) {
 	other := netip.MustParseAddr("192.0.2.1")
 	if from, err := member.SourceAddr(other); err == nil && (from == other || !from.IsValid() || from.IsUnspecified()) {

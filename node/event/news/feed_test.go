@@ -11,8 +11,8 @@ import (
 	"parking/node/event/news"
 )
 
-// The feed must carry only events of interest to the user, omitting their own actions and anything from before the node
-// was ready.
+// A feed for people must carry only the events that interest them. It must omit the local user's own actions, and
+// anything from before the node was ready.
 func TestFeedForPeople(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 1}
 	applied := func(way event.Way, c lot.Change) func(*event.Bus) {
@@ -90,7 +90,8 @@ func TestFeedForPeople(t *testing.T) {
 	}
 }
 
-// Every change that overfills the lot must be followed by LotOver, even if this node's user made it through a remote gate.
+// Every change that overfills the lot must be followed by LotOver. A follower that skips the local user's changes must
+// still get it if that user's vehicle entered through a remote gate.
 func TestFullLotIsReportedEachTime(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)

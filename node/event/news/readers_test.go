@@ -12,7 +12,7 @@ import (
 	"parking/node/event/news"
 )
 
-// Regardless of other readers, each must receive every event in order or count it as missed.
+// Each reader must receive every event in order or count it as missed, whatever the other readers do.
 func TestReadersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		feed := news.NewFeed(new(event.Bus))
