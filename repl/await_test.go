@@ -135,8 +135,8 @@ func TestAwaitConvergedTimesOutIfANodeDoesNotAnswer(t *testing.T) {
 	})
 }
 
-// After a second of waiting, "await" must tell a user at a screen why the condition doesn't hold yet. Pipes and JSON
-// consumers must get no such note.
+// While it waits, "await" must tell a user at a terminal why the condition doesn't hold yet. Pipes and JSON consumers
+// must get no such note.
 func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")

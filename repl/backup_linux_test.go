@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The backup must go beside the link, or beside its target if the link's directory is read-only. That takes a separate
-// disk, because permissions alone wouldn't stop root from writing.
+// When saving through a symlink, the backup must go beside the link, or beside its target if the link's directory is
+// read-only. The link gets its own disk, because permissions alone wouldn't stop root from writing.
 func TestBackupThroughLink(t *testing.T) {
 	for name, isReadOnly := range map[string]bool{"writable": false, "read-only": true} {
 		t.Run(name, func(t *testing.T) {

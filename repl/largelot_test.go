@@ -47,7 +47,8 @@ func TestMillionLongestVehiclesFit(t *testing.T) {
 	}
 }
 
-// "save" must enforce the same size limit as "load", to the byte, and give up soon after exceeding it.
+// Saving must enforce its size limit to the byte, since "load" would reject a larger file, and must give up soon after
+// exceeding it.
 func TestSaveStopsAtLimit(t *testing.T) {
 	limit, _ := writtenSize(10, MaxSavedLotSize)
 	if _, err := writtenSize(10, limit); err != nil {

@@ -50,7 +50,7 @@ func TestTablesKeepLongNamesWhole(t *testing.T) {
 					first.mustExec(line)
 				}
 				first.mustExec("await converged 7 nodes 1m")
-				waitForMinute() // in virtual time, so that ages and message counts hold still
+				waitForMinute() // let ages and message counts settle, so that repeated output is identical
 
 				for _, line := range []string{"read", "why SIXTEEN-LETTERS1", "why B", "spread B"} {
 					piped := first.mustExec(line)

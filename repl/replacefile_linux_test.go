@@ -17,8 +17,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A save must sync both directories, the link's for the backup and the target's for the new file, but succeed even if
-// it can't. Inject fails the test if the call is never made, which proves that the sync is attempted.
+// Saving through a symlink must fsync both directories, the link's for the backup and the target's for the new file, but
+// succeed even if that fails. Inject fails the test if the call is never made, which proves that the sync is attempted.
 func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	for name, fault := range map[string]fulldisk.Fault{
 		"sync of the file's directory":   {Calls: []string{"fsync"}, Error: "EINVAL", When: "1+", Files: []string{"real"}},
@@ -97,7 +97,8 @@ func TestReplaceRedirectedOutput(t *testing.T) {
 	}
 }
 
-// aclWithReader encodes a POSIX ACL that lets uid read a file, but not the file's group. The mode still reads 0640.
+// aclWithReader encodes a POSIX ACL that grants read access to uid but not to the owning group. The file's mode still
+// shows as 0640.
 func aclWithReader(uid int) []byte {
 	const version, noID = 2, 1<<32 - 1
 	const owner, user, group, mask, others = 0x01, 0x02, 0x04, 0x10, 0x20
@@ -109,8 +110,8 @@ func aclWithReader(uid int) []byte {
 	return acl
 }
 
-// A save must preserve the file's ACL, or its absence. Copying only the mode would expose the first file to its group,
-// and the second to the user in the directory's default ACL.
+// A save must preserve the file's ACL, or its absence. Copying only the mode would expose a file with an ACL to its
+// group, and a file without one to the user in the directory's default ACL.
 func TestSaveKeepsAccessControlList(t *testing.T) {
 	const fileACL, defaultACL = "system.posix_acl_access", "system.posix_acl_default"
 	acl := aclWithReader(os.Getuid())

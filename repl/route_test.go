@@ -11,10 +11,11 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// TestEveryEntrance, in cmd/parking, covers prefixes for every way of entering a command. It starts processes and needs
-// the long tag.
+// TestEveryEntrance, in cmd/parking, covers node prefixes such as "gary>" for every way of entering a command. It
+// starts processes and needs the long tag.
 
-// The node reparses a routed line's text, so that must yield the same command and arguments, and no second prefix.
+// A line such as "gary> read" is parsed again on gary, which must find the same command and arguments, and no second
+// node prefix.
 func TestRoutedTextMeansTheSame(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))

@@ -41,7 +41,7 @@ func TestLotStaysSaved(t *testing.T) {
 }
 
 // A change made while a terminal writes the file must leave the lot unsaved, unless it only moves a gate. Terminals
-// older than 0.5.0 send only the final report.
+// older than 0.5.0 report only the end of a save, not its start.
 func TestChangeDuringSave(t *testing.T) {
 	for name, c := range map[string]struct {
 		beforeRead, afterRead string

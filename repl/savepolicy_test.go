@@ -98,8 +98,8 @@ func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	}
 }
 
-// Clusters that load the same vehicles give them the same synthetic authors. "save" must not conclude that it's the
-// same lot and wait for missed changes.
+// Loaded entries get synthetic authors, which are identical in every cluster that loads the same file. "save" must not
+// take them as a sign of shared history and wait for missed changes.
 func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "lot")
@@ -168,7 +168,8 @@ func TestChangeThatArrivesDuringSave(t *testing.T) {
 	}
 }
 
-// In a small lot, the missed changes can replace every vehicle. The note must not make the newer lot sound merely unrelated.
+// In a small lot, the missed changes can replace every vehicle. The note must then give both reasons for the backup, or
+// the newer lot would seem merely unrelated.
 func TestNoteGivesBothReasonsForBackup(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot")
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -234,8 +235,8 @@ func TestInterruptedWaitKeepsFile(t *testing.T) {
 	})
 }
 
-// "save" polls a lagging node dozens of times. Those queries must not be published, or they would push the user's
-// commands off the live page.
+// "save" may ask a lagging node for its version vector dozens of times. Those queries must not be published, or they
+// would push the user's commands off the live page.
 func TestLivePagesHideVersionQueries(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot")
 	withCluster(t, func(t *testing.T, l *testCluster) {

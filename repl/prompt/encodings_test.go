@@ -49,7 +49,7 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 		if !k.tokenizer.escapePending() {
 			t.Fatalf("the prompt would wait forever after %q", start)
 		}
-		k.waitForInput() // returns immediately, because lastRead is zero
+		k.waitForInput() // lastRead is zero, so the sequence times out immediately
 		if got := k.tokenizer.feed([]byte("spaces")); !slices.Equal(got, []string{"spaces"}) {
 			t.Errorf("after %q and a pause, typing gives %q", start, got)
 		}
@@ -66,7 +66,7 @@ func TestPatienceForSequences(t *testing.T) {
 	}
 }
 
-// On macOS, Ctrl-Y suspends a program unless IEXTEN is off.
+// Quiet must turn off IEXTEN, or Ctrl-Y would suspend the program on macOS.
 func TestQuietTurnsOffExtendedKeys(t *testing.T) {
 	_, tty := openPTY(t)
 	defer Quiet(tty)()

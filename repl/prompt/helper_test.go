@@ -79,7 +79,7 @@ func helper(mode string) (code int) {
 	return 0
 }
 
-// run calls Run and reports a panic.
+// run is like Run, but recovers from a panic and reports it to the test.
 func run(ctx context.Context, cfg Config, out *reporter) error {
 	defer func() {
 		if p := recover(); p != nil {

@@ -35,7 +35,7 @@ func TestTabReplacesWord(t *testing.T) {
 		{"pick SU\t", "pick sub/"}, // a directory, so the word may continue
 		{"pick sub/\t", "pick sub/"},
 		{"pick m\t", `pick "MÜ `},
-		{"pick ub\t", `pick "Ub 1"`}, // no useful common prefix, so Tab selects the first entry
+		{"pick ub\t", `pick "Ub 1"`}, // the common prefix is too short, so Tab selects the first entry
 		{"pick ub\t\t", `pick "UB 2"`},
 		{"pick ub\t\t\t", "pick ub"},
 		{"pick ub\t x", `pick "Ub 1" x`},

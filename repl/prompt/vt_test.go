@@ -25,7 +25,7 @@ type vt struct {
 	hidden bool // the cursor is hidden
 	paste  bool // bracketed paste is on
 	colors int  // number of SGR sequences seen
-	shown  int  // times the cursor was shown, which ends each redraw
+	shown  int  // counts redraws, each of which ends by showing the cursor
 	tail   []byte
 }
 

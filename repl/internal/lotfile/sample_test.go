@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Sample parses only the start of a large file but all of a small one. Either way, it must tolerate any edit to "seen",
-// and so must Read.
+// Read and Sample must tolerate a missing or malformed version vector ("seen"). Sample is tried with two limits,
+// because it parses only the start of a large file but all of a small one.
 func TestVersionVectorIsOptional(t *testing.T) {
 	for name, c := range map[string]struct {
 		field string

@@ -76,7 +76,7 @@ const (
 	pauseListed = `{"faults":[{"what":"pause gary","links":[]}]}`
 )
 
-// A correct solution must pass even if the resumed node handles its queued pushes before it answers "read".
+// The grader must accept a correct solution even if the resumed node handles its queued pushes before it answers "read".
 func TestStaleReadAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -96,7 +96,7 @@ func TestStaleReadAtPausedNode(t *testing.T) {
 	}
 }
 
-// A wrong solution must fail even if the resumed node answers "read" before it handles its queued pushes.
+// The grader must reject a wrong solution even if the resumed node answers "read" before it handles its queued pushes.
 func TestEntryWaitsAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {

@@ -9,7 +9,7 @@ import (
 
 func TestEveryPathNeedsTheKey(t *testing.T) {
 	p := newTestPage(t, nil)
-	p.fake.exec = nil // a command would panic
+	p.fake.exec = nil // panic if a command gets through
 	for _, path := range []string{"/ui", "/ui/", "/ui/page.js", "/ui/info", "/ui/events", "/ui/story.park", "/ui/nothing", "/metrics", "/ui?key=", "/ui?key=guess"} {
 		if r := p.request("GET", path, "", "Cookie", ""); r.status != http.StatusUnauthorized || !strings.Contains(r.body, "parking ui") {
 			t.Errorf("GET %s without the key: %d %s", path, r.status, r.body)

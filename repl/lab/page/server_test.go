@@ -138,7 +138,7 @@ func (p *testPage) send(ctx context.Context, method, path, body string, headers 
 			r.Host = headers[i+1]
 		}
 	}
-	answer, err := p.http.Client().Transport.RoundTrip(r) // a client would follow redirects
+	answer, err := p.http.Client().Transport.RoundTrip(r) // unlike Client.Do, this doesn't follow redirects
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -65,12 +65,12 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.issue()
-		p.expect("GET", first, "127.0.0.1", 410, "was already used") // a slow browser still gets the warning
+		p.expect("GET", first, "127.0.0.1", 410, "was already used") // even after expiry, so that a slow browser is warned
 	})
 }
 
-// Reusing a ticket must revoke the pass issued for it and close its streams. Until then, the pass must not reveal the
-// key or obtain more tickets.
+// A ticket is exchanged for a session cookie. Reusing the ticket suggests theft, so it must revoke that cookie and
+// close its streams. Until then, the cookie must not reveal the key or obtain more tickets.
 func TestSecondUseRevokesPass(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -176,7 +176,7 @@ func TestRequestTicket(t *testing.T) {
 	}
 	earlier := newTestPage(t, func(s *httptest.Server) {
 		mux := http.NewServeMux()
-		mux.Handle("GET /ui/", s.Config.Handler) // in older versions, ticketPath matched only this route
+		mux.Handle("GET /ui/", s.Config.Handler) // mimic an older version, which has no ticket route
 		s.Config.Handler = mux
 	})
 	if address, err := RequestTicket(t.Context(), earlier.Address()); err == nil || !strings.Contains(err.Error(), "older version") {

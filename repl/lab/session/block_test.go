@@ -8,7 +8,7 @@ import (
 	"parking/repl"
 )
 
-const pageHead = "# Page\n\n```parking\nstart a\n```\n\n" // 6 lines
+const pageHead = "# Page\n\n```parking\nstart a\n```\n\n"
 
 // findLastCheck returns the line number of a page's last step or expectation, or of the line that Parse rejects.
 func findLastCheck(t *testing.T, page string) (number int, isRefused bool) {

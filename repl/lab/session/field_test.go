@@ -32,8 +32,8 @@ func TestTrueFields(t *testing.T) {
 	}
 }
 
-// These must all fail. Apart from those with "...", plain gjson would accept them, because a bad path yields the value
-// on the right.
+// All these expectations must fail. Plain gjson would accept those without "...", because it evaluates a bad path to an
+// empty or partial value instead of an error.
 func TestFalseFields(t *testing.T) {
 	for _, text := range []string{
 		`.vehicles.#.palte = []`, `.vehicles.#.total = []`, `.vehicles.#.palte|# = 0`, `.vehicles.#.conflict.# = []`, `.vehicles.#.plate.# = []`,

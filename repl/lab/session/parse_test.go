@@ -158,7 +158,7 @@ func TestParseEncodings(t *testing.T) {
 	}
 }
 
-// The error must point to the offending line. Comments may use any encoding.
+// A step with invalid UTF-8 or a control character must be rejected with its line number. Comments may use any encoding.
 func TestParseRefusesOtherEncodings(t *testing.T) {
 	for text, want := range map[string]string{
 		"# M\xfcnchen\nstart larry\nlarry> read M\xdc": "x.park:3: a letter here is not in UTF-8",

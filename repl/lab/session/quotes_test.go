@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// In each answer, « and » mark the quotes that 0.5.0 didn't print.
+// unquoteCommands must remove only the quotes that 0.5.0 didn't print, marked here with « and ».
 func TestUnquoteCommands(t *testing.T) {
 	now := strings.NewReplacer("«", `"`, "»", `"`)
 	old := strings.NewReplacer("«", "", "»", "")

@@ -129,7 +129,8 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	}
 }
 
-// Each pair is a message in its current wording and as 0.3.0 printed it. A session may expect the old one as text or in any field.
+// Sessions that expect 0.3.0's wording must still pass, whether they check text or a JSON field. Each pair is the
+// current message and the old one.
 func TestMessagesOfRelease030(t *testing.T) {
 	const upgrade, sameVersion = "; nothing was changed; upgrade first", "; give all nodes the same version of parking"
 	for _, c := range [][2]string{
@@ -271,8 +272,8 @@ func TestUpdateReplacesOldWords(t *testing.T) {
 	}
 }
 
-// Each pair is an answer in its current wording and as 0.5.0 printed it. These are hard to provoke; the everyday ones are
-// in scripts/e2e/testdata/releases/813d7b5c/mistakes.park.
+// Current answers must translate back to what 0.5.0 printed. These are hard to provoke; the everyday ones are in
+// scripts/e2e/testdata/releases/813d7b5c/mistakes.park.
 func TestMessagesOfRelease050(t *testing.T) {
 	const (
 		lost      = "this lot has lost its majority: gary and moe exited, and 2 of 3 voters must agree; "
@@ -336,7 +337,8 @@ func TestRefusalsOfRelease040(t *testing.T) {
 	}
 }
 
-// Up to 0.4.0, only a node with a disk listed the voters it was waiting for, so both forms must match.
+// Up to 0.4.0, only a node with a disk listed the voters it was waiting for. An old expectation must match with or
+// without that list.
 func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	const (
 		tooFew = "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree"
@@ -370,7 +372,7 @@ func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	}
 }
 
-// Each pair is an answer in its current wording and as 0.6.0 printed it.
+// Current answers must translate back to what 0.6.0 printed.
 func TestMessagesOfRelease060(t *testing.T) {
 	for _, c := range [][2]string{
 		{"crdt promises that all nodes agree in the end, and that no acknowledged change is lost while a node that has it survives.",

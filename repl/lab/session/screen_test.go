@@ -176,7 +176,8 @@ func TestClockOfRecording(t *testing.T) {
 	})
 }
 
-// "await" reports how long it waited, so the screen must not pause before it unless the previous step failed.
+// The screen must not wait for the audience before "await", because that would distort the time it reports. The
+// exception is after a failed step.
 func TestAwaitFollowsAtOnce(t *testing.T) {
 	var waits []string
 	s := &Screen{Out: io.Discard}

@@ -42,7 +42,8 @@ func TestTalkInSlides(t *testing.T) {
 	}
 }
 
-// Here the text precedes the first step, and the prediction is open-ended.
+// The opening "start" must move ahead of the text that precedes it, and a prediction must get its own slide even if it
+// offers no choices.
 func TestLessonInSlides(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\nOne.\n\nTwo:\n\n- three\n\n> **Predict.** Four?\n\n```parking\n# Five.\nstart a\na> read\n```\n\n"+
 		"> **Result.** Six.\n\n## Seven\n\nEight.\n\n```parking\n# Nine.\na> spaces\n```\n\nTen.\n"))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Expectations must tolerate editors' substitutions just as commands do.
+// Like commands, expectations must tolerate the curly quotes, dashes and invisible characters that editors introduce.
 func TestExpectationsAsEditorsSaveThem(t *testing.T) {
 	got := answer{
 		text:     "M\u00dc 1 is larry's; O’B AB-1 - see --limit",

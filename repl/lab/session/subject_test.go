@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Any page may declare a subject, and a lesson may list what to hide instead.
+// A subject comment must determine what the live page hides, in lessons and other pages alike. A lesson may list the
+// hidden parts explicitly instead.
 func TestSubjects(t *testing.T) {
 	const steps = "\n\n```parking\nstart larry\n```\n"
 	for comment, want := range map[string][2]string{

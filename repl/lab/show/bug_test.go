@@ -182,7 +182,8 @@ func TestBothBuildsHaveTheClonesEdits(t *testing.T) {
 	wantOutput(t, buggy, "edited, buggy")
 }
 
-// A flag such as -trimpath would keep the build from sharing the cache of the user's own builds.
+// BuildWithBug must use the same settings as a plain "go build". A flag such as -trimpath would keep it from sharing
+// the user's build cache.
 func TestBuildWithBugAddsNoSettings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	newClone(t, ".")

@@ -15,7 +15,8 @@ import (
 	"parking/scripts"
 )
 
-// maxWords is the 60 words per slide that authors aim for, plus room for "You predicted" and "Not quite".
+// maxWords limits a slide's text. Authors aim for 60 words; the rest leaves room for the labels "You predicted" and
+// "Not quite".
 const maxWords = 66
 
 const maxSlides = 30

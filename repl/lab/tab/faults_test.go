@@ -28,9 +28,9 @@ import (
 
 var faultSeeds = flag.Int("faults.seeds", 0, "number of seeds for TestFaultsAgree, with up to 30 nodes (0: a few small ones)")
 
-// TestFaultsAgree injects and heals random faults among nodes with awkward names. After each step, a vehicle enters to
-// mark the moment. At every mark, the links in force must match those on a page opened afterwards, and those in a
-// replay of the story.
+// The links actually in force, a page opened afterwards and a replay of the story must all agree on the history of
+// faults. The test injects and heals random faults among nodes with awkward names. After each step, a vehicle enters as
+// a mark at which to compare them.
 func TestFaultsAgree(t *testing.T) {
 	t.Parallel()
 	seeds, maxSize := 10, 8

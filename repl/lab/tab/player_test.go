@@ -13,7 +13,8 @@ import (
 	"parking/repl/lab/session"
 )
 
-// These tests check the session player against real nodes in virtual time, which its own package can't start.
+// These tests run the session player against real nodes in virtual time. They live here because package session can't
+// start such nodes.
 
 func playSimulated(t *testing.T, ledger string, lines ...string) (report session.Report) {
 	t.Helper()

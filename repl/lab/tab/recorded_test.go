@@ -114,8 +114,8 @@ func readExpectations(t *testing.T, files []string) map[string][]string {
 	return expected
 }
 
-// record plays a session in virtual time and returns its answers. One from outside testdata may fail partway, since a
-// tab can't do everything.
+// record plays a session in virtual time and returns its answers. Sessions outside testdata are allowed to fail
+// partway, since a tab can't do everything.
 func record(t *testing.T, file string) (answers []recorded) {
 	text, err := os.ReadFile(file)
 	if err != nil {

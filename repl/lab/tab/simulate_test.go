@@ -10,7 +10,8 @@ import (
 	"parking/repl/lab/session"
 )
 
-// If ann leaves before ben can take over its gates, the verdict must accept the gap, because a lone voter refuses all claims.
+// If ann leaves before ben can take over its gates, they stay unowned, because a Raft group that has shrunk to one
+// voter rejects all writes. The verdict must not count that as a broken promise.
 func TestVerdictOfLoneVoter(t *testing.T) {
 	script, err := session.Parse("x.park", strings.NewReader("start ann ben\nstop ann\nben> await members 1\nben> verdict\n"))
 	if err != nil {
