@@ -20,7 +20,7 @@ import (
 	"golang.org/x/term"
 )
 
-// TestMain doubles as mini: launch runs this test binary again with MINI_FIRST_PORT set.
+// TestMain lets the test binary double as mini: launch runs it again with MINI_FIRST_PORT set.
 func TestMain(m *testing.M) {
 	if port, err := strconv.Atoi(os.Getenv("MINI_FIRST_PORT")); err == nil {
 		firstPort = port
@@ -331,7 +331,7 @@ func TestTerminal(t *testing.T) {
 				p.Process.Signal(syscall.SIGTERM)
 			}
 			p.wantExit(way.code)
-			if after, err := term.GetState(int(tty.Fd())); err == nil && *after != *before { // macOS revokes the terminal
+			if after, err := term.GetState(int(tty.Fd())); err == nil && *after != *before { // macOS revokes the tty, so err is allowed
 				t.Errorf("the terminal was %v, and is %v", before, after)
 			}
 		})

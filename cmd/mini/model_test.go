@@ -104,7 +104,7 @@ func (w *world) plates(node string) []string {
 	return slices.Sorted(maps.Keys(w.lots[node].Vehicles()))
 }
 
-// check compares each Lot with its model, skipping those that are still missing a cause.
+// check compares each Lot with its model. It skips replicas that are still missing a causal dependency; see hasAllCauses.
 func (w *world) check() error {
 	for _, node := range w.nodes {
 		if m := w.models[node].withoutGaps(); m.hasAllCauses() && !slices.Equal(w.plates(node), m.plates()) {

@@ -16,7 +16,7 @@ import (
 	"testing"
 )
 
-// offered lists the packages that programs may import.
+// offered lists the packages that make up the public Go API.
 var offered = []string{"lot", "lot/crdt", "gates", "node", "node/core", "node/cookie", "node/member"}
 
 // pinned lists the packages that programs need in order to fill in a node.Config or name a result type. Their import

@@ -67,7 +67,7 @@ func listAPI(offered, pinned []*types.Package) listing {
 
 func qualified(t *types.Named) string {
 	if t.Obj().Pkg() == nil {
-		return t.Obj().Name() // error or comparable
+		return t.Obj().Name() // a predeclared type: error or comparable
 	}
 	return t.Obj().Pkg().Path() + "." + t.Obj().Name()
 }
@@ -198,7 +198,7 @@ func (l listing) spell(t types.Type) string {
 		return "struct{" + spellEach(t.Fields(), "; ", func(f *types.Var) string { return f.Name() + " " + l.spell(f.Type()) }) + "}"
 	case *types.Interface:
 		if !t.IsMethodSet() {
-			return t.String() // a constraint
+			return t.String() // a type constraint
 		}
 		spellMethod := func(m *types.Func) string { return m.Name() + " " + l.spell(m.Type()) }
 		return "interface{" + spellEach(t.Methods(), "; ", spellMethod) + "}"

@@ -27,8 +27,7 @@ func TestErrorsDoNotQuoteConfigurationFiles(t *testing.T) {
 	}
 }
 
-// No documented setting may make a sub-command fail to load its settings, whether it comes from the environment or the
-// config file.
+// Every sub-command must tolerate every documented setting, whether it comes from the environment or the config file.
 func TestDocumentedSettingsSuitEachSubCommand(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/configuration.md")
 	if err != nil {

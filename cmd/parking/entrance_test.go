@@ -139,7 +139,7 @@ func openStay(h *testHost) seat {
 func openDemoPage(h *testHost) seat {
 	w, s := h.demo("larry> await members 2", "--ui")
 	v := openPage(h.t, w.expect(`live page (\S+)\n`)[1])
-	events, err := v.http.Get(v.base + "/events") // the session waits for a browser
+	events, err := v.http.Get(v.base + "/events") // the demo doesn't start until a browser connects
 	if err != nil {
 		h.t.Fatal(err)
 	}

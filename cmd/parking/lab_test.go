@@ -192,8 +192,8 @@ func TestLabInsideTmuxPassesCookie(t *testing.T) {
 	h.run("--sname", "moe", "--cookie", cookie, "-c", "await members 3")
 }
 
-// userConfig is a tmux.conf with a custom prefix key and colour, which a lab should honour, and many settings that it
-// must not.
+// userConfig is a tmux.conf with a custom prefix key and colour, which a lab must honour, and many settings that it
+// must override or ignore.
 const userConfig = `
 set -g prefix C-a
 set -g status-style bg=red

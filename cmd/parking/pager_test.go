@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// "read" must use the pager only if its output overflows the screen, and "help" must not use it at all.
+// "read" must use the pager if, and only if, its output is longer than the screen.
 func TestPaging(t *testing.T) {
 	h := newHost(t, "PAGER=sed s/^/PAGED/")
 	var fill strings.Builder

@@ -23,7 +23,7 @@ func TestEventsAboveLine(t *testing.T) {
 	h.run("--sname", "gary", "-c", "track_entry THEIRS 2", "-c", "await converged")
 	larry.expect(`  \+ gary joined +2 nodes\n`)
 	larry.expect(`  > THEIRS came by gate 2 +gary\n`)
-	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the line is redrawn only after a burst of events
+	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the line is redrawn once per burst of events
 	larry.send(" 1\r")
 	larry.expect(`^ok   98 of 100 spaces free$`)
 	larry.send("events off\r")
@@ -248,7 +248,7 @@ func TestTypingDuringEvents(t *testing.T) {
 			n, _ := strconv.Atoi(m[1] + m[2] + m[3])
 			countedOnly += n
 		}
-		if end == "left" && len(shown)+countedOnly < events*9/10 { // a failure, unlike a leave, can lose events
+		if end == "left" && len(shown)+countedOnly < events*9/10 { // events may be lost if gary failed instead of leaving
 			t.Errorf("of %d events the prompt has shown %d and counted %d", events, len(shown), countedOnly)
 		}
 		w.send("quit\r")
@@ -324,7 +324,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	gary.expectExit(137)
 	larry.send("gary> read\r")
 	larry.expect("^error: gary does not run on this computer; ")
-	larry.expect(strings.ReplaceAll("or if it is down, start it here", " ", `\s+`)) // it may be running on another machine
+	larry.expect(strings.ReplaceAll("or if it is down, start it here", " ", `\s+`)) // gary might be running on another machine
 	larry.expectPrompt("larry")
 	larry.send("quit\r")
 	larry.expectExit(0)

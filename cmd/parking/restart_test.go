@@ -22,7 +22,8 @@ func (h *testHost) expectRefusal(name, line, want string) {
 
 var pidPattern = regexp.MustCompile(`"pid": ?([0-9]+)`)
 
-// In a lab, "restart" must relaunch another node with its original settings, whether that node is running, paused or dead.
+// Under "parking lab", "restart" must replace another node's process with one that rejoins the cluster, whether that
+// node is running, paused or dead.
 func TestRestartInLab(t *testing.T) {
 	h := newTmuxHost(t, "PARKING_SPACES=7")
 	w := h.open(40, "lab", "larry", "gary", "--gates", "2", "--ack", "0")

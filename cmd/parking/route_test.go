@@ -22,7 +22,7 @@ var entrances = []struct {
 	name     string
 	kind     int
 	open     func(*testHost) seat
-	quit     string // the fate when larry is told to quit
+	quit     string // the outcome.fate to expect when larry is told to quit
 	restarts bool   // whether "restart" can start a node here
 }{
 	{"own prompt", terminalPrompt, openOwnPrompt, "-larry", false},
@@ -43,7 +43,7 @@ var entrances = []struct {
 // restarts.
 type outcome struct{ seen, fate string }
 
-const asEntrance = "?" // as a fate, stands for the entrance's quit field
+const asEntrance = "?" // a placeholder fate, replaced by the entrance's quit field
 
 func everywhere(o outcome) [4]outcome { return [4]outcome{o, o, o, o} }
 
@@ -134,7 +134,8 @@ func TestEveryEntrance(t *testing.T) {
 	}
 }
 
-// A prefix typed on a node's page must reach across a partition, and the change must stay on the far side.
+// A command prefixed with "gary>" on larry's live page must reach gary across a partition, and its change must stay on
+// gary's side.
 func TestPagePrefixCrossesPartition(t *testing.T) {
 	s := openPageOf("larry")(newHost(t))
 	s.check(t, "isolate larry", outcome{"^ok", ""})

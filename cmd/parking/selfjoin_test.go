@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A script that accidentally listens on its --join address must not mistake itself for that node. Here larry reuses its
-// previous port; on a network, a script would take 7946 if it were free.
+// A script that accidentally listens on its --join address must not mistake itself for that node. Here it happens
+// because larry reuses its previous port; on a network, a script takes the default port, 7946, if that is free.
 func TestScriptDoesNotJoinItself(t *testing.T) {
 	h := newHost(t)
 	own, other := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
@@ -78,8 +78,8 @@ func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	}
 }
 
-// A neighbour can be stale too, say after restarting from an old directory. A script that falls back on one must not
-// drop vehicles from the backup.
+// If its --join node is down, a script may fall back on another local node. That node can be stale, say after
+// restarting from an old directory, so "save" must not drop vehicles from an existing backup.
 func TestScriptBesideNeighbourKeepsSavedVehicles(t *testing.T) {
 	h := newHost(t)
 	own := "127.0.0.1:" + freePort(t)

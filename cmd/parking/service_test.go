@@ -169,7 +169,7 @@ func (s *service) expectProbe(path string, code int, text string) {
 	}
 }
 
-// terminate makes the node leave with SIGTERM, and waits for it to exit with 143.
+// terminate sends SIGTERM, which makes the node leave the cluster, and waits for exit code 143.
 func (s *service) terminate() {
 	s.t.Helper()
 	_ = s.Cmd.Process.Signal(syscall.SIGTERM)

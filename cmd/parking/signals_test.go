@@ -34,7 +34,7 @@ func TestFirstReasonSetsExitCode(t *testing.T) {
 	}
 }
 
-// During cleanup, a second signal must cancel Hurry without changing the exit code that the first one set.
+// During cleanup, a second signal must cancel the Hurry context without changing the exit code that the first one set.
 func TestSecondSignalHurriesCleanup(t *testing.T) {
 	err := withCleanup(t.Context(), func(ctx context.Context, s *console.Signals) error {
 		if err := syscall.Kill(syscall.Getpid(), syscall.SIGINT); err != nil {

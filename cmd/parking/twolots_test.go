@@ -34,8 +34,8 @@ func (h *testHost) expectFailure(pattern string, args ...string) []string {
 	return match
 }
 
-// A "NAME>" prefix must reach nodes of the same lot, even across a partition, but never a node of another lot, even a
-// namesake.
+// A "NAME>" prefix must reach nodes of the same lot, even across a partition. It must never reach a node of another
+// lot, even one with the right name.
 func TestPrefixStaysInItsLot(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	gary, harry := h.start("gary", "--cookie", "first"), h.start("harry", "--cookie", "first")
@@ -55,7 +55,7 @@ func TestPrefixStaysInItsLot(t *testing.T) {
 	h.expectFailure("several nodes in cluster parking are named harry but have different cookies; ", "attach", "harry")
 }
 
-// A prefix must reach a member that missed a cookie rotation, even from a node that never had the old cookie.
+// A "NAME>" prefix must reach a member that missed a cookie rotation, even from a node that never had the old cookie.
 func TestPrefixAfterMissedRotation(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	file := h.write("new.cookie", "the next cookie\n")
@@ -71,7 +71,7 @@ func TestPrefixAfterMissedRotation(t *testing.T) {
 	h.start("moe", "--cookie-file", file).expectAnswer("harry> status", "^ node +harry$")
 }
 
-// With discovery off, nodes can share a cookie without sharing a lot, so a prefix must not rely on the cookie alone.
+// With discovery off, nodes can share a cookie without sharing a lot, so a "NAME>" prefix must not rely on the cookie alone.
 func TestPrefixWithoutDiscovery(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off", "PARKING_DISCOVER=none")
 	larry := h.start("larry")
@@ -80,7 +80,7 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	gary.expectAnswer("isolate larry", "^ok ")
 	larry.send("kill-node\r")
 	larry.expectExit(137)
-	h.start("larry") // it has no peers, but gary still lists it
+	h.start("larry") // the new larry has no peers, but gary still lists it
 	gary.expectAnswer("larry> status", "^ node +larry$")
 	if story := h.run("story"); !strings.Contains(story, "start larry") {
 		t.Errorf("the story of one lot is %q", story)

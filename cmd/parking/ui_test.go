@@ -176,8 +176,8 @@ func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	return found[1], found[2]
 }
 
-// The browser must get a single-use URL. Any user could read the key from its command line, and a snap-confined browser
-// couldn't read it from a file.
+// The browser must get a single-use URL instead of the page's key. Any user could read the key from the browser's
+// command line, and a snap-confined browser couldn't read it from a file.
 func TestBrowserGetsTicket(t *testing.T) {
 	for _, args := range [][]string{{"ui", "larry"}, {"demo", "partition", "--ui"}} {
 		t.Run(args[0], func(t *testing.T) {

@@ -27,7 +27,7 @@ func TestErrorsKeepTheUsersWords(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, pkg := range strings.Fields(string(out)) {
-			if i%6 == 0 { // each name costs twenty processes
+			if i%6 == 0 { // only a sample, since each name costs over a dozen processes
 				names = append(names, path.Base(pkg))
 			}
 		}
