@@ -36,7 +36,8 @@ func TestKeptMinorityOpensNoLot(t *testing.T) {
 	})
 }
 
-// Nodes that restart empty behind a cut must not report ready until they have the lot, or no node that could have it is left.
+// Nodes that restart empty behind a cut must not report ready until they receive the lot or every process that might
+// hold it has exited.
 func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 	for ending, end := range map[string]func(*lab){
 		"heal":  func(l *lab) { l.healLinks(l.get("ann"), node.Selection{All: true}) },
@@ -64,7 +65,7 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 			if l.get("ben").has("ONE") != (ending == "heal") {
 				t.Errorf("ben is ready with %d vehicles", l.get("ben").Spaces().Taken)
 			}
-			if ending == "kill" { // ben and cay have a new lot, which ann must wait for once it holds a vehicle
+			if ending == "kill" { // once ben and cay's new lot holds a vehicle, a restarted ann must wait for it
 				mustEnter(t, l.get("ben"), "TWO")
 				ann = l.start("ann")
 				if time.Sleep(3 * time.Second); isReady(ann) {
@@ -164,8 +165,8 @@ func TestEndsBehindCut(t *testing.T) {
 	})
 }
 
-// A node with a different cookie that takes over a dead member's port will never acknowledge a tombstone, so retries
-// must be infrequent.
+// If a node with a different cookie takes over a dead member's port, it will never acknowledge a healed fault's
+// tombstone, so retries must be infrequent.
 func TestStrangerAfterHeal(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		dials := &dialCounter{counts: func(addr string) bool { return addr == "10.0.0.1:7003" }}
@@ -187,8 +188,8 @@ func TestStrangerAfterHeal(t *testing.T) {
 	})
 }
 
-// When harry moves to another computer behind a cut, a heal must put the new process in larry's view, even though
-// larry's Serf hasn't yet noticed that the old one is gone.
+// If harry moves to another computer behind a cut, larry must list the new process as soon as the cut is healed, even
+// though its Serf hasn't yet noticed that the old one is gone.
 func TestHealAfterMoveBehindCut(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry := l.get("larry")

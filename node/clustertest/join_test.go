@@ -86,8 +86,8 @@ func TestTwoNodesJoinWithOneName(t *testing.T) {
 	})
 }
 
-// A node that joins one that is still searching for a cluster must end up in the same cluster. Neither may bootstrap
-// its own, which could move gates or overwrite settings.
+// If a joiner's seed is itself still searching for a cluster, both must end up in the existing one. Neither may
+// bootstrap its own, which could move gates or overwrite settings.
 func TestJoinStartingNode(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory, func(c *node.Config) { c.Spaces.Value = 77 })

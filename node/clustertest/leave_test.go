@@ -197,8 +197,8 @@ func TestSuccessorFailsDuringLeave(t *testing.T) {
 	}
 }
 
-// When two nodes leave together, their gates must reach the remaining node promptly rather than be stranded on the
-// other leaver.
+// When two nodes leave together, their gates must move promptly to the remaining node, not get stranded on one that is
+// leaving.
 func TestTwoNodesLeaveAtOnce(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")

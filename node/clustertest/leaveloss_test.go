@@ -67,8 +67,8 @@ func TestLeaveWithoutChangesHidesNothing(t *testing.T) {
 	}
 }
 
-// Wherever a heal falls in harry's leave, the verdict must be inconclusive, since the vehicle recorded behind the cut
-// may have been lost.
+// A node records a vehicle behind a cut and leaves. At whatever point in the leave the cut is healed, the verdict must
+// be inconclusive, since the vehicle may have been lost.
 func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
 	for delay := 500 * time.Millisecond; delay < 4*time.Second; delay += 500 * time.Millisecond {
 		t.Run(fmt.Sprint(delay), func(t *testing.T) {
@@ -180,8 +180,8 @@ func TestVerdictIgnoresDescriptions(t *testing.T) {
 	}
 }
 
-// After "heal harry", the rest of the partition involves only other nodes, so harry's leave must not make the verdict
-// inconclusive. After "heal gary", it must.
+// The verdict on a leave must be inconclusive only if the node was still cut off. After "heal harry", the rest of the
+// partition involves only other nodes, but after "heal gary", it still separates harry from larry.
 func TestLeaveAfterPartialHeal(t *testing.T) {
 	for healed, want := range map[string]verdict.Level{"harry": verdict.Kept, "gary": verdict.Inconclusive} {
 		t.Run(healed, func(t *testing.T) {
@@ -200,8 +200,8 @@ func TestLeaveAfterPartialHeal(t *testing.T) {
 	}
 }
 
-// With its streams blocked, harry's handover fails, but its packets still announce the leave. Its vehicle must arrive
-// by last-resort gossip, so that the verdict is inconclusive instead of assuming that harry recorded nothing.
+// If a leaving node's streams are blocked, its handover fails, but the others still hear of the leave over UDP. It must
+// fall back on gossiping its vehicle, or the verdict would assume that it had recorded nothing.
 func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	network := &withoutStreams{}
 	change := func(c *node.Config) {

@@ -56,7 +56,7 @@ var (
 		},
 		isDone: isParked("IN"),
 	}
-	exitWrite = writeKind{ // needs parkForExits
+	exitWrite = writeKind{ // call parkForExits first
 		name: "exit",
 		write: func(ctx context.Context, n *testNode, i int) error {
 			_, err := n.TrackExit(ctx, numberedPlate("OUT", i), 1)

@@ -27,7 +27,8 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// launchLaptop launches a node on computer number. Unless that is computer 0, the node joins through computer via.
+// launchLaptop launches a node on the computer with the given number. Unless that is computer 0, the node joins through
+// computer via.
 func (l *lab) launchLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	return l.launchAt(firstPort+number, name, append(change, func(c *node.Config) {
 		if c.Directory, c.History, c.Gossip = nil, new(history.Memory), 0; number > 0 {
@@ -42,9 +43,9 @@ func (l *lab) atLaptop(number int, name string, via int, change ...func(*node.Co
 	return l.await(l.launchLaptop(number, name, via, change...))
 }
 
-// A second harry starts while the first is unreachable, alone or with moe, and each records a vehicle. The seed picks
-// the kind and length of the outage. Afterwards the cluster must have both vehicles, and the harry that lost the name
-// must say so.
+// If a second harry starts while the first is unreachable, the cluster must end up with the vehicles that both
+// recorded, and the one that loses the name must tell its user. The seed picks the kind and length of the outage, and
+// whether moe is cut off too.
 func TestLostNameLosesNoVehicle(t *testing.T) {
 	needsLongWithoutRace(t, "has many handshakes")
 	inLabs(t, 25, func(t *testing.T, l *lab) {
@@ -147,8 +148,8 @@ func TestReplacedProcessCounts(t *testing.T) {
 	})
 }
 
-// If a node leaves behind a cut before it is marked as failed, its unreplicated vehicle is lost. Unlike after gary's
-// clean leave, the node must warn and the verdict must be inconclusive.
+// If a node leaves behind a cut before it is marked as failed, its unreplicated vehicle is lost. That must not pass for
+// a clean leave: the node must warn, and the verdict must be inconclusive.
 func TestLeaveBehindCutCounts(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry, gary, harry := l.get("larry"), l.get("gary"), l.get("harry")
@@ -169,8 +170,8 @@ func TestLeaveBehindCutCounts(t *testing.T) {
 	})
 }
 
-// When gary restarts with its disk, its previous history is on a computer that larry can't read. The verdict must
-// report a replaced process rather than blame a reboot.
+// When gary restarts with its disk, its previous history still exists, but on a computer that larry can't read. The
+// verdict must report a replaced process, not a history lost in a reboot.
 func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -245,8 +246,8 @@ func TestLoserStaysWithItsVehicles(t *testing.T) {
 	})
 }
 
-// One failed handover must not trigger a warning. The user would start a "save", only for the node to exit in the
-// middle of it.
+// A process that has lost its name must retry a failed handover before it warns. Otherwise the user would start a
+// "save", only for the node to exit in the middle of it.
 func TestLoserRetriesBeforeItWarns(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32
@@ -261,7 +262,8 @@ func TestLoserRetriesBeforeItWarns(t *testing.T) {
 
 func hasYielded(n *testNode) bool { return n.Life.State().Phase() >= lifecycle.Leaving }
 
-// hostAt returns a stand-in for computer number, for use with Cut and Heal, which need only its address.
+// hostAt returns a stand-in for the computer with the given number. It is enough for Cut and Heal, which need only the
+// address.
 func hostAt(t *testing.T, number int) *simnet.Host {
 	_, host := simcluster.Config(t, simnet.New(0, 0), "", firstPort+number)
 	return host

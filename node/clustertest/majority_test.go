@@ -71,8 +71,8 @@ func TestMinorityRefuses(t *testing.T) {
 	})
 }
 
-// When two of three voters die together, the survivor must refuse writes and explain why. It must not bootstrap a new
-// lot, even if they restart. They may bootstrap one only after it has left.
+// When two of three voters die together, the survivor can't be sure that its log is complete, so it must refuse writes
+// and explain why. Even if the other two restart, no new lot may be bootstrapped until the survivor has left.
 func TestSurvivorOfTwoDeaths(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		larry := l.cluster("larry", "gary", "harry")[0]
@@ -122,7 +122,7 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
 		apart := l.cutFrom(l.start("larry").host, l.start("gary").host)
-		moe := l.start("moe", apart, joining(l.get("larry").Addr())) // bypass the directory, or they would wait for its nodes
+		moe := l.start("moe", apart, joining(l.get("larry").Addr())) // with the directory, moe would wait for larry and gary
 		l.start("curly", apart, joining(l.get("larry").Addr(), moe.Addr()))
 		l.eventually(20*time.Second, "two lots", func() bool {
 			return l.get("gary").Status().Group.Leader != "" && l.get("curly").Status().Group.Leader != "" && l.get("curly").Gates() > 0
@@ -142,8 +142,8 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 	})
 }
 
-// A leader that can send but hears no replies can't know that the others went on to commit its write. That breaks no
-// promise, so the verdict must be inconclusive.
+// A leader that can send but hears no replies can't know that the others went on to commit its write. That violates no
+// guarantee, so the verdict must be inconclusive rather than broken.
 func TestVerdictOnUnconfirmedEntry(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

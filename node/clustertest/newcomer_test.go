@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// nameAt returns the name that a new node would choose on computer number.
+// nameAt returns the name that a new node would choose on the computer with the given number.
 func (l *lab) nameAt(number int, change ...func(*join.Newcomer)) string {
 	l.t.Helper()
 	n := l.newcomer(firstPort + number)
@@ -70,8 +70,8 @@ func TestNewcomersAtOnceDiffer(t *testing.T) {
 	})
 }
 
-// After a restart, larry knows no members at first and never hears from the sleeping harry. Newcomers must not be given
-// the names gary or harry even so.
+// Newcomers must not be given a name that is in use, even right after larry restarts. At first larry knows no members,
+// and it never hears from harry, which is asleep.
 func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	inClass(t, func(_ *testing.T, l *lab) {
 		l.get("harry").host.Freeze(true)
@@ -87,7 +87,8 @@ func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	})
 }
 
-// A name must stay reserved for its computer after Serf forgets the member, ten minutes after it leaves, but not forever.
+// Serf forgets a member ten minutes after it leaves. Its name must stay reserved for its computer beyond that, but not
+// forever.
 func TestNameOutlivesTombstone(t *testing.T) {
 	needsLongWithoutRace(t, "lets many minutes pass")
 	inClass(t, func(t *testing.T, l *lab) {

@@ -90,7 +90,7 @@ func TestUnknownFieldsInRequests(t *testing.T) {
 	})
 }
 
-// An unknown order or rotation step must be refused with a message that points to the version mismatch.
+// An unknown gate command or rotation step must be refused with a message that points to the version mismatch.
 func TestUnknownOrders(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -108,7 +108,7 @@ func TestUnknownOrders(t *testing.T) {
 	})
 }
 
-// An unknown RPC must fail with Unimplemented and leave the connection usable.
+// An unknown RPC must fail with Unimplemented, without breaking the client's later calls.
 func TestUnknownCalls(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")

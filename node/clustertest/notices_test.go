@@ -46,7 +46,8 @@ func TestVoteOfEarlierStart(t *testing.T) {
 	})
 }
 
-// A node must warn once about a doubtful setup, and not at all about a sound one.
+// A new node must warn exactly once if UDP is blocked, its profile differs, or it is on neither side of a partition.
+// Otherwise it must give none of these warnings.
 func TestNoticesOfDoubtfulSetUps(t *testing.T) {
 	notices := map[string]func(l *lab) *testNode{
 		"": func(l *lab) *testNode { return l.start("harry") },

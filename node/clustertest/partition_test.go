@@ -190,8 +190,8 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 	})
 }
 
-// A node that starts alone must not gossip its initial settings. Serf would deliver them after a later join, and the
-// other cluster would use them until the node's adoption of that cluster's settings arrived.
+// A node that starts alone must not gossip its initial settings. Serf would deliver them after a later join, and they
+// would briefly override the settings of the cluster that it joins.
 func TestInitialSettingsAreNotGossiped(t *testing.T) {
 	inLabs(t, 50, func(t *testing.T, l *lab) {
 		var settings, others atomic.Int64

@@ -173,7 +173,7 @@ func TestPausesOfDepartedNode(t *testing.T) {
 		l.resume(moe, "gary")
 		l.eventually(3*time.Second, "gary to notice the failures", func() bool { return gary.countAlive() == 2 })
 		harry = l.start("harry")
-		t.Logf("harry's restart settled after %v", l.settled(8*time.Second)) // gary missed the crash, so it relies on SWIM
+		t.Logf("harry's restart settled after %v", l.settled(8*time.Second)) // paused during the crash, gary must wait for SWIM
 		l.pause(harry, "gary", 0)
 		l.awaitFailed("gary", harry, moe)
 		l.crash("harry")

@@ -14,7 +14,8 @@ func TestNoEventForPendingGateCall(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry, gary, _ := l.start("larry"), l.start("gary"), l.start("harry")
 		l.settled(5 * time.Second)
-		l.inject(larry, "late", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"}) // harry relays sooner
+		// Delay larry's reply, so that the change reaches gary through harry first.
+		l.inject(larry, "late", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"})
 		news := gary.Subscribe()
 		if err := gary.Enter(t.Context(), 1, "MINE"); err != nil {
 			t.Fatal(err)

@@ -215,7 +215,7 @@ func TestSlowNodeKeepsName(t *testing.T) {
 		configurePods(l)
 		l.cluster("larry", "gary", "harry")
 		l.net.SetDelay(60 * time.Millisecond)
-		for range 10 { // impostors that give up early must not get the name either
+		for range 10 { // a duplicate that gives up early must not take the name
 			x := l.launch("larry")
 			time.Sleep(time.Duration(300+l.rand.IntN(400)) * time.Millisecond)
 			x.stop()

@@ -10,8 +10,8 @@ import (
 	"parking/node/disk"
 )
 
-// A session's "start" waits while IsJoining is true. That must last until the new node has the missing voter's vote,
-// unless the leader is keeping it for that voter.
+// A session's "start" command waits while IsJoining is true. A new node must report that until it has taken over a
+// missing voter's vote, but must not wait for a vote that the leader has reserved for that voter's return.
 func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 	for name, c := range map[string]struct {
 		votersHaveDisks, isPaused bool

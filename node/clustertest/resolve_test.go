@@ -52,7 +52,7 @@ func (l *lab) silentAt(port int, ips ...string) (hosts []*simnet.Host) {
 }
 
 // If only one of a host name's addresses responds, a joiner must find it without waiting for the others to time out,
-// wherever it is in the list. Serf must not dial the unresponsive ones again.
+// wherever it is in the list. Neither the joiner nor its Serf may dial the addresses after that one.
 func TestJoinNameWithSeveralAddresses(t *testing.T) {
 	silent := []string{"10.0.0.11", "10.0.0.12", "10.0.0.13", "10.0.0.14", "10.0.0.15"}
 	for place := range len(silent) + 1 {
@@ -153,7 +153,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 			}
 			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
-		stranger.dead = true // exclude it from later checks
+		stranger.dead = true // exclude it from the lab's final checks
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
 		err := l.awaitRefusal(l.launchAt(7946, "gary", joining("lot.test:7946"), names))
 		if !strings.Contains(err.Error(), "the node at lot.test:7946 (10.0.0.2) has another cookie") {

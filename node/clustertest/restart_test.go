@@ -50,7 +50,7 @@ func TestRestartUnderTheSameName(t *testing.T) {
 	}
 }
 
-// Even if a node restarts immediately on the same port, its peers must announce a failure and then a join.
+// Even if a node restarts too quickly for its peers to notice the outage, they must announce a failure and then a join.
 func TestEventsOfFastRestart(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

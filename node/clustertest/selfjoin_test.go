@@ -14,7 +14,8 @@ import (
 
 const scriptPort = 7946
 
-// launchScript launches a script's node that has itself bound the address given in its --join.
+// launchScript launches a node as a script would. It listens on its own --join address, as if the node that belongs
+// there were down.
 func (l *lab) launchScript(name string, hasDisk bool) *testNode {
 	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, hasDisk) }
 	defer func() { l.beforeRun = nil }()
@@ -70,8 +71,8 @@ func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 	})
 }
 
-// A script must not join an empty neighbour. That would make the neighbour stop dialling the address, or bootstrap a
-// Raft group that immediately loses its majority.
+// A script must not join an empty neighbour. The neighbour would stop dialling the --join address, or the two would
+// bootstrap a Raft group that immediately loses its majority.
 func TestScriptAtItsJoinAddressLeavesEmptyNeighbourAlone(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		gary := d.start("gary")

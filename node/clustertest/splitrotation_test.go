@@ -10,8 +10,8 @@ import (
 	"parking/node"
 )
 
-// If both sides of a partition rotate the cookie, each node must tell its user what to do after the heal, once per
-// peer. Following that advice must merge the sides without losing a write.
+// If both sides of a partition rotate the cookie, each node must tell its user what to do after the heal, once per peer
+// on the other side. Following that advice must merge the sides without losing a write.
 func TestBothSidesOfPartitionRotate(t *testing.T) {
 	for what, unite := range map[string]func(nodes []*testNode) error{
 		"one node accepts": func(nodes []*testNode) error {

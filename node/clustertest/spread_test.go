@@ -8,7 +8,7 @@ import (
 	"parking/node"
 )
 
-// Spread must report a change's route to each node: several hops with gossip, and one with direct pushes.
+// Spread must report a change's route to each node. With gossip, some routes take several hops; with direct pushes, none do.
 func TestSpread(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {

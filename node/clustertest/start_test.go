@@ -173,7 +173,7 @@ func TestRestartWithoutGossip(t *testing.T) {
 	})
 }
 
-// Until a node is ready, its getters must return empty results and its writes must wait rather than fail.
+// Until a node is ready, it must list no members or gates, and a gate request must wait rather than fail.
 func TestMethodsBeforeReady(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		n := l.launch("larry")

@@ -9,8 +9,9 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Members keep dialling a departed node's address, even after another node takes the port. That must not bother a successor
-// with the same cookie, and only rarely one without it. The members must still find the original node when it returns.
+// Members keep dialling a departed node's address, even after another node takes the port. That node must refuse no
+// connections if it has the same cookie, and only a few if it doesn't. The members must still find the original node
+// when it returns.
 func TestSuccessorAtFormerAddress(t *testing.T) {
 	for what, c := range map[string]struct {
 		change       func(*node.Config)

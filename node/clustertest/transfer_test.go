@@ -20,7 +20,7 @@ func TestJoinerReceivesFullState(t *testing.T) {
 		if err := larry.SetSpaces(t.Context(), 2*crdt.DefaultLog); err != nil {
 			t.Fatal(err)
 		}
-		for first := 0; first < crdt.DefaultLog; first += 1000 { // far more than the log holds
+		for first := 0; first < crdt.DefaultLog; first += 1000 { // about twice as many changes as the log holds
 			var moves []node.Movement
 			for i := range 1000 {
 				moves = append(moves, node.Movement{Plate: plate(first + i), Gate: 1})
@@ -52,7 +52,7 @@ func TestJoinerReceivesFullState(t *testing.T) {
 	})
 }
 
-// Although several nodes could send a joiner the full state, only one must do so.
+// A joiner must receive the full state only once, although several nodes could send it.
 func TestJoinerReceivesStateOnce(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "curly")
@@ -87,7 +87,7 @@ func TestJoinerReceivesStateOnce(t *testing.T) {
 	})
 }
 
-// If a node crashes or is cut off while it may be sending the full state, the joiner must still get all of it.
+// A joiner must get the full state even if a peer that may be sending it crashes or is cut off.
 func TestSenderFailsDuringTransfer(t *testing.T) {
 	inLabs(t, 8, func(t *testing.T, l *lab) {
 		took := l.largeLot(largeLotSize)
@@ -191,11 +191,11 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 	})
 }
 
-// largeLotSize is more vehicles than fit in one message.
+// largeLotSize is enough vehicles for a state transfer to take more than one message.
 const largeLotSize = 30000
 
-// largeLot starts larry and gary with stay vehicles and more changes than the log holds, so that a joiner needs the
-// full state. It returns how long gary took to join.
+// largeLot starts larry and gary with stay vehicles, and adds enough entries and exits that a joiner is sent the full
+// state instead of a delta (see crdt.Document.Since). It returns how long gary took to join.
 func (l *lab) largeLot(stay int) time.Duration {
 	l.t.Helper()
 	l.disturbGossip(1, 0, 0) // otherwise Serf would replay recent events to joiners

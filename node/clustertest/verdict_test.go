@@ -220,7 +220,7 @@ func TestVerdictWithSilentNode(t *testing.T) {
 func TestHistoryHasReads(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
-		var stamps []uint64 // for a read, an entry and another read
+		var stamps []uint64 // log positions of a read, an entry and another read
 		add := func(n *testNode, isWanted func(*history.Record) bool) {
 			segments := n.History()
 			h, _ := history.Read(segments)

@@ -22,8 +22,8 @@ func (l *lab) loadCars(n *testNode, count int) {
 	l.must(err)
 }
 
-// The verdict must account for loaded vehicles that exit after their entries have dropped out of the log, and are then
-// loaded again. The exits' history records are what identifies them.
+// The verdict must account for loaded vehicles that exit and are loaded again. Their first entries have dropped out of
+// the log by then, but the exits' history records still identify them.
 func TestVerdictAfterLoad(t *testing.T) {
 	const cars = 30
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
@@ -61,7 +61,7 @@ func TestVerdictAfterLoad(t *testing.T) {
 	}
 }
 
-// The verdict must count loaded vehicles even if a partition has kept them from the node that runs it.
+// The verdict must count loaded vehicles even on a node that hasn't received them because of a partition.
 func TestVerdictOnLoadBehindPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

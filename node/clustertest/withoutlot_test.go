@@ -134,8 +134,8 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	})
 }
 
-// Like a 0.4.0 node, cay doesn't wait for ann, and offers an empty lot. After receiving it, ben must still consider
-// itself cut off, so that it doesn't overwrite a saved lot.
+// A node waiting for an unresponsive neighbour must still consider itself cut off after another node sends it an empty
+// lot, or it could overwrite a saved one. Here the sender is cay, which, like version 0.4.0, doesn't wait for ann.
 func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("ann").host.Freeze(true)
@@ -212,8 +212,8 @@ func TestReadinessNamesLastingCause(t *testing.T) {
 	})
 }
 
-// Two nodes restart without the lot, and know only from a kept fault about a third, whose machine is gone. Each piece
-// of advice must lead to the next, and the last to a new lot.
+// Two nodes restart without the lot, and a kept fault tells them of a third node whose machine is gone for good.
+// Following their advice step by step must eventually lead to a new lot.
 func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")
