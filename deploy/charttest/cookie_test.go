@@ -248,7 +248,7 @@ func TestUpgradeKeepsClusterTogether(t *testing.T) {
 	} {
 		expectError(t, release{"lot", values(t, text), true, config}, says)
 		sets := api.sets.Items
-		api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+		api.sets.Items = nil // as after "kubectl delete statefulset --cascade=orphan"
 		expectError(t, release{"lot", values(t, text), true, config}, says)
 		api.sets.Items = sets
 	}

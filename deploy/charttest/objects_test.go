@@ -62,7 +62,7 @@ func TestObjectsAreNamedAndLabelled(t *testing.T) {
 	})
 }
 
-// Every selector must match the nodes' pods, but only the NetworkPolicy's may match the "helm test" pod.
+// The chart's pod selectors must all match the nodes' pods, but only the NetworkPolicy's may match the "helm test" pod.
 func TestSelectors(t *testing.T) {
 	eachFile(t, func(t *testing.T, _ map[string]any, objects []runtime.Object) {
 		set := onlyObject[*apps.StatefulSet](t, objects)
@@ -345,7 +345,7 @@ func memLimits(objects []runtime.Object) (limits []string) {
 	return limits
 }
 
-// A version label on the pods would make every new chart version restart them.
+// The pods must not carry a version label, or every new chart version would restart them.
 func TestPodLabelsHaveNoVersion(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		set := onlyObject[*apps.StatefulSet](t, objects)

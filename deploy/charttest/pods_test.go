@@ -157,8 +157,8 @@ func mountClaim(t *testing.T, volume, dir string, group int64) {
 	}
 }
 
-// writeFiles writes files to dir and makes dir read-only. When the test runs as root, root owns the files and group, if
-// set, can read them.
+// writeFiles writes files to dir and makes dir read-only. When the test runs as root, the files belong to root, and a
+// non-nil group gets read access.
 func writeFiles(t *testing.T, dir string, files map[string][]byte, mode os.FileMode, group *int64) {
 	t.Helper()
 	own := func(file string) error { return os.Chmod(file, mode) }
@@ -265,8 +265,8 @@ func (p *pod) stop(s os.Signal) error {
 	}
 }
 
-// The rendered pods must find each other through the headless Service and pass their probes. The cluster must then
-// survive a pod's crash and return at a new address, "helm test" and a cookie rotation.
+// The rendered pods must find each other through the headless Service and pass their probes. A crashed pod must be able
+// to rejoin at a new address, and both "helm test" and a cookie rotation must succeed.
 func TestPods(t *testing.T) {
 	needAddress(t, "127.0.0.2")
 	ports := freePorts(t)

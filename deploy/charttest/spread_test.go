@@ -136,7 +136,7 @@ func TestSpread(t *testing.T) {
 }
 
 // The template recognizes the default constraints by comparing them with its own copy. If values.yaml changes, the
-// template must keep recognizing the old list too, because helm upgrade --reuse-values carries it forward.
+// template must keep recognizing the old list too, because "helm upgrade --reuse-values" carries it forward.
 func TestTemplateRecognizesDefaultConstraints(t *testing.T) {
 	set := onlyObject[*apps.StatefulSet](t, release{name: "lot"}.objects(t))
 

@@ -22,7 +22,7 @@ func TestVolumeClaims(t *testing.T) {
 		`{}`:                           "",
 		`persistence: {size: 5Gi}`:     "",
 		`persistence: {enabled: true}`: "1Gi",
-		`persistence: {enabled: true, size: null, storageClass: null}`: "1Gi", // as with helm upgrade --reuse-values
+		`persistence: {enabled: true, size: null, storageClass: null}`: "1Gi", // as with "helm upgrade --reuse-values"
 		`persistence: {enabled: true, size: 5Gi, storageClass: "10"}`:  "5Gi 10",
 	} {
 		set := onlyObject[*apps.StatefulSet](t, release{name: "lot", values: values(t, text)}.objects(t))
@@ -68,7 +68,7 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)
 	expectError(t, upgrade(on), says)
 
-	api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+	api.sets.Items = nil // as after "kubectl delete statefulset --cascade=orphan"
 	api.applySecret("mine", "cookie", "sesame")
 	expectError(t, upgrade(`{cookie: {existingSecret: mine}, persistence: {enabled: true}}`), "doesn't hold the running pods' cookie")
 	for range 2 {
@@ -137,7 +137,7 @@ func TestNotesOfEarlierClaims(t *testing.T) {
 	})
 	expect("at the second install", false, true)
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)
-	api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+	api.sets.Items = nil // as after "kubectl delete statefulset --cascade=orphan"
 	expect("when pods get volumes", true, true)
 	api.apply(release{"lot", on, true, config}.objects(t)...)
 	expect("at a later upgrade", true, false)
