@@ -59,7 +59,8 @@ func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	return dial(t, path), stop
 }
 
-// Every field of repl.Options must survive the trip to the node, for both Exec and Watch. Oversized numbers must be clamped.
+// Every field of repl.Options must reach the node through Watch, and all but Events through Exec. Oversized numbers
+// must be clamped.
 func TestEachOptionReachesNode(t *testing.T) {
 	var got repl.Options
 	s := &scriptedSession{
@@ -212,7 +213,8 @@ func TestCommandsWhileNodeLeaves(t *testing.T) {
 	}
 }
 
-// However the event stream ends, the client must see ErrGone. It must also see ErrLeaving, unless the stream failed.
+// However the node ends an event stream, the client's error must match ErrGone. It must also match ErrLeaving, unless
+// the stream failed.
 func TestErrorsOfEvents(t *testing.T) {
 	var result error
 	s := &scriptedSession{watch: func(context.Context, repl.Options, func(string)) error { return result }}

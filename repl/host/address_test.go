@@ -57,8 +57,8 @@ func testDirectory(path string, id discover.ID) *directory {
 	return &directory{path: path, ownID: id, notedNodes: make(map[discover.ID]bool), note: func(string) {}}
 }
 
-// Unless it is given an IP address, a node must listen on one that its peers can reach. The peers are the --join nodes,
-// or else local nodes with the same cluster and cookie.
+// Unless it is given an IP address, a node must listen on one that its peers can reach. Its peers include the --join
+// nodes, and local nodes with the same cluster and cookie.
 func TestListenAddress(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	if err := os.Chmod(dir, 0o700); err != nil {

@@ -118,8 +118,8 @@ func TestServiceEndsIfItsAddressChanges(t *testing.T) {
 	})
 }
 
-// An interactive node must not exit over a lost address, which could cost its user the lot. Instead it must explain how
-// to switch once the host has a new address, and report when the old one returns.
+// An interactive node must keep running when it loses its address, since exiting could lose the lot. It must explain
+// how to switch once the host has a new address, and report when the old one returns.
 func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	const advice = "start this node again as before but with --sname larry"
 	for _, c := range []struct {

@@ -78,8 +78,8 @@ func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 				}
 			}
 			close(goOn)
-			// Half-sent requests count as busy. When too many connections are busy, the server evicts the oldest
-			// request, which is /long.
+			// The half-request case is exempt: if the server counted those connections as busy, it would evict the
+			// oldest request, which is /long.
 			if err := <-long; err != nil && c.request != "GET /livez HT" {
 				t.Error(err)
 			}

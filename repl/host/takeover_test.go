@@ -327,8 +327,8 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 	}
 }
 
-// A node must ignore another cluster's records, keep a record whose port is held by another program, and delete those
-// left from before its whole cluster stopped.
+// A node must ignore another cluster's page records, and keep a record whose port is held by another program. Once a
+// whole cluster has stopped, the next node to start must delete its leftover records.
 func TestOtherRecords(t *testing.T) {
 	k := newKeeperTest(t)
 	old, endOld := k.start("old", "parking")
@@ -360,8 +360,8 @@ func TestOtherRecords(t *testing.T) {
 	}
 }
 
-// A page must have a record only if a browser has opened it, or unused pages would be taken over. An unused stand-in
-// must release the port.
+// A page must have a failover record only once a browser has opened it, or unused pages would be taken over. A stand-in
+// with no browser must release the port.
 func TestUnusedPagesEnd(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")
