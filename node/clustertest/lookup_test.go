@@ -337,7 +337,7 @@ func TestNameOfOtherClusters(t *testing.T) {
 		}
 		for _, name := range []string{"moe", "curly"} {
 			l.mu.Lock()
-			l.nodes[name].dead = true // exclude them from the lab's final checks
+			l.nodes[name].dead = true // still running, but not part of the cluster under test
 			l.mu.Unlock()
 		}
 	})

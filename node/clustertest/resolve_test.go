@@ -153,7 +153,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 			}
 			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
-		stranger.dead = true // exclude it from the lab's final checks
+		stranger.dead = true // still running, but not part of the cluster under test
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
 		err := l.awaitRefusal(l.launchAt(7946, "gary", joining("lot.test:7946"), names))
 		if !strings.Contains(err.Error(), "the node at lot.test:7946 (10.0.0.2) has another cookie") {
