@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A gate that started while Close was waiting for a busy one would outlive the keeper, so Start must refuse.
+// Start must refuse while Close is waiting for a busy gate, or the new gate would outlive the keeper.
 func TestNoGateStartsWhileItsKeeperCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{delay: time.Second}

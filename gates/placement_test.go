@@ -139,7 +139,7 @@ func TestSpread(t *testing.T) {
 		}
 		slices.Sort(sizes)
 		slices.Reverse(sizes)
-		for i, size := range sizes { // the most loaded hosts keep the remainder, one gate each
+		for i, size := range sizes { // if the gates don't divide evenly, the busiest hosts keep one extra
 			keep := n / len(alive)
 			if i < over {
 				keep++
