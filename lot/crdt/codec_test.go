@@ -202,7 +202,7 @@ func TestTruncatedDeltasAreRefused(t *testing.T) {
 	}
 }
 
-// If a mutation of an unknown kind counted as seen, peers wouldn't resend it once this node had been upgraded.
+// A mutation of an unknown kind must not count as seen, or peers wouldn't resend it after this node is upgraded.
 func TestMutationOfAnUnknownKindStaysUnseen(t *testing.T) {
 	ms := sampleMutations()
 	var p packer

@@ -34,7 +34,7 @@ func modelOf(ms ...Mutation) model {
 	return m
 }
 
-// permutations calls f with every permutation of ms.
+// permutations calls f with every ordering of ms, reusing one slice for all the calls.
 func permutations(ms []Mutation, f func([]Mutation)) {
 	var rec func(k int)
 	rec = func(k int) {

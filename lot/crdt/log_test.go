@@ -31,8 +31,8 @@ func TestLogNeverExceedsItsBound(t *testing.T) {
 	}
 }
 
-// The log must keep the most recent mutations, whichever replica made them. A peer must get a full state only if it is
-// further behind than the log's capacity.
+// The log must keep the most recent mutations, whichever replica made them. A peer that is exactly a full log behind
+// must still get a delta, and one that is further behind a full state.
 func TestLogKeepsTheLatestMutations(t *testing.T) {
 	const capacity = 64
 	d, writers := New(moe, capacity), []*Document{doc(curly), doc(larry)}
@@ -58,8 +58,8 @@ func TestLogContinuesAfterAStateClosesAGap(t *testing.T) {
 	for i := range 6 {
 		ms = append(ms, a.Enter(t0, lot.Plate(fmt.Sprint(i)), 1))
 	}
-	b := docWith(larry, ms[0], ms[3], ms[5])                 // b has mutations 1, 4 and 6
-	b.JoinState(docWith(moe, ms[0], ms[1], ms[2]).State())   // 2 and 3 close the gap before 4
+	b := docWith(larry, ms[0], ms[3], ms[5])                 // b has sequence numbers 1, 4 and 6
+	b.JoinState(docWith(moe, ms[0], ms[1], ms[2]).State())   // the state adds 2 and 3
 	verify(t, b, modelOf(ms[0], ms[1], ms[2], ms[3], ms[5])) // 5 is still missing
 	if delta, state := b.Since(docWith(moe, ms[:4]...).Version()); state != nil || !slices.Equal(dotsOf(delta), []Dot{ms[5].Dot}) {
 		t.Errorf("what came beyond the gap is in the log no more: %v, %v", dotsOf(delta), state != nil)

@@ -72,7 +72,7 @@ func (m model) registers() map[string][]string {
 	return all
 }
 
-// version returns the expected Max and cloud for each replica.
+// version returns, for each replica, the last sequence number before the first gap, and the numbers seen beyond it.
 func (m model) version() map[Replica]modelRow {
 	all := make(map[Replica]modelRow)
 	for dot := range m {

@@ -78,7 +78,8 @@ func TestSinceReturnsAStateIfTheLogLacksOneReplica(t *testing.T) {
 	}
 }
 
-// Neither replica's 600 mutations justify a state on their own, but together they do.
+// Since must add up the mutations of all replicas when it chooses between a delta and a full state. One replica's 600
+// are few enough for a delta, but 1200 are not.
 func TestSinceCountsTheMutationsOfAllReplicas(t *testing.T) {
 	a, b := doc(curly), doc(larry)
 	for range 300 {
@@ -95,7 +96,7 @@ func TestSinceCountsTheMutationsOfAllReplicas(t *testing.T) {
 	}
 }
 
-// After many entries and exits of one plate, a state is smaller than the mutations.
+// After many entries and exits of one plate, Since must return the state, which is far smaller than the delta.
 func TestSinceReturnsAStateIfThatIsSmaller(t *testing.T) {
 	a := doc(curly)
 	for range 2000 {

@@ -29,7 +29,7 @@ func TestStateRemovesValuesThatItsSenderRemoved(t *testing.T) {
 	a := doc(curly)
 	left := a.Enter(t0, "LEFT", 1)
 	b := docWith(larry, left)
-	b.Enter(t0, "OWN", 2) // a has not seen this
+	b.Enter(t0, "OWN", 2) // a never sees this entry, so it must survive
 	a.Exit(t0, "LEFT", 1)
 	a.Enter(t0, "NEW", 1)
 	if got, want := b.JoinState(a.State()), (Merge{Added: 1, Removed: 1}); got != want {
@@ -79,7 +79,8 @@ func TestEarlyRemovalPreventsAValueFromAState(t *testing.T) {
 	verify(t, b, modelOf(enter, exit))
 }
 
-// An early removal must be forgotten once its dot has been seen, even if the dot arrives in a state's version.
+// When an exit overtakes its entry, the document remembers it as an early removal. It must forget that once it has seen
+// the entry's dot, even if only in a state's version.
 func TestEarlyRemovalEndsWhenAStateHasItsDot(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)
@@ -125,8 +126,8 @@ func TestReturnedVersionsAndStatesDoNotChange(t *testing.T) {
 	b := docWith(larry, ms[0], ms[2], ms[4])
 	version, state := b.Version(), b.State()
 	want := modelOf(ms[0], ms[2], ms[4])
-	b.Join(ms[1]) // closes the gap before 3
-	b.Join(ms[3]) // closes the gap before 5
+	b.Join(ms[1]) // fills the gap at sequence number 2
+	b.Join(ms[3]) // fills the gap at 4
 	b.JoinState(a.State())
 	b.Exit(t0, "A", 1)
 	for _, v := range []Version{version, state.Version} {

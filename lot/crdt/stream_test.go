@@ -45,7 +45,8 @@ func TestLargeStatesArriveInChunks(t *testing.T) {
 	}
 }
 
-// To save bandwidth, a state tailored to a peer must list only the dots of values that the peer has already seen.
+// To save bandwidth, a state tailored to a peer must omit the entries that the peer has already seen, and list just
+// their dots.
 func TestStateForAPeerHasOnlyNewValues(t *testing.T) {
 	for _, seen := range []int{0, 1, 5000, 9999, 10000} {
 		a := New(curly, 16)

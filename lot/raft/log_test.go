@@ -17,7 +17,7 @@ func (w *world) enter(p *proc, plate string) {
 	w.runUntil(maxRequestTimeout, "an accepted vehicle", func() bool { return err == nil })
 }
 
-// A member must keep its log however long it goes without a leader, because it may hold the last copy of a committed
+// A member that loses contact with the leader must keep its log, because it may hold the last copy of a committed
 // entry. Here one follower misses the write, the other is isolated for a while, and the leader dies.
 func TestLogOutlivesALostLeader(t *testing.T) {
 	play(t, 10, func(w *world) {

@@ -94,7 +94,7 @@ func TestStatusIsReportedBeforeSending(t *testing.T) {
 	})
 }
 
-// A request is a read or a write, depending on its name, that counts its answers.
+// A request counts how often it is answered. It is a read if its name begins with "read", and otherwise a write.
 type request struct {
 	name    string
 	answers atomic.Int32

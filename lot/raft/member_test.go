@@ -20,8 +20,8 @@ var (
 	simRounds = flag.Int("sim.rounds", 0, "number of rounds of each simulation (0: a few)")
 )
 
-// play runs a simulation once per round, each with a different seed. Unless testkit.Long is set, it runs only a
-// twentieth of the rounds. To reproduce one, pass -sim.seed and -sim.rounds=1.
+// play runs a simulation once per round, each time with a different seed. Without -tags long, it runs only a twentieth
+// of the rounds. To reproduce one, pass -sim.seed and -sim.rounds=1.
 func play(t *testing.T, rounds int, f func(*world)) {
 	seed := testkit.SeedFrom(t, *simSeed)
 	if !testkit.Long {
@@ -136,8 +136,8 @@ func TestFounderPauses(t *testing.T) {
 	})
 }
 
-// Once a majority of diskless voters has died, the survivors may be missing acknowledged writes. They must refuse every
-// request, even after new processes start.
+// Once a majority of diskless voters has died, the survivors may be missing acknowledged writes. They must not serve
+// any request, even after new processes start.
 func TestSurvivorRefuses(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3 + w.rng.IntN(3))
@@ -202,7 +202,7 @@ func TestFounderAloneRefuses(t *testing.T) {
 	w.runUntil(5*time.Second, "one group of all", w.isOneGroup)
 }
 
-// A rolling restart kills the next process as soon as the last replacement reports that it can tolerate a failure. By
+// A rolling restart kills the next process as soon as the newest one reports that the group can tolerate a failure. By
 // then, the group must not depend on a dead process's vote.
 func TestReplaceEachProcess(t *testing.T) {
 	play(t, 40, func(w *world) {

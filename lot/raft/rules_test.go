@@ -206,7 +206,8 @@ func TestRequestsExpireAtLimit(t *testing.T) {
 	}
 }
 
-// Only the process with the lowest ID may bootstrap, and only if it sees enough peers and no existing group.
+// Only the process with the lowest ID may bootstrap, and only if it sees enough peers and no existing group. Processes
+// that are leaving don't count.
 func TestWhoFoundsGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
@@ -237,7 +238,8 @@ func TestWhoFoundsGroup(t *testing.T) {
 	}
 }
 
-// A member may abandon its group only if the group has acknowledged nothing or is defunct.
+// A member may abandon its group only if the group has acknowledged nothing, is defunct, or was superseded before the
+// member stored any of its entries.
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)
@@ -273,7 +275,8 @@ func TestWhoLeavesGroup(t *testing.T) {
 	}
 }
 
-// A member must remember that a voter has left, even if that process changes its ID again and reports a different Former.
+// A member must remember that a voter has left, even after that process changes its ID again and stops reporting the
+// voter's ID as its former one.
 func TestVoterLeavesTwice(t *testing.T) {
 	m := GroupMember{id: 1, membership: membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
@@ -283,7 +286,8 @@ func TestVoterLeavesTwice(t *testing.T) {
 	}
 }
 
-// Leaving a group without having stored any of its entries must not overwrite Former.
+// A process reports its former ID so that others can tell that a voter has left. It must keep reporting that ID if it
+// leaves another group before storing any entries.
 func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	m := New(Config{Rand: rand.New(rand.NewPCG(1, 2))}, time.Unix(1e9, 0))
 	voter := m.id
@@ -295,8 +299,8 @@ func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	}
 }
 
-// Whatever order the claims arrive in, exactly one member must have election priority. The lowest ID goes first, and
-// every other member must eventually get a turn.
+// Exactly one candidate must have priority in an election, regardless of the order in which they are seen. The lowest
+// ID goes first, and every other member must eventually get a turn.
 func TestEachMemberGetsTurn(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	ids := []ID{1<<60 | 5, 1<<60 | 1<<40, 1<<60 | 1<<41, 3 << 60, 1 << 61}

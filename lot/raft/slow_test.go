@@ -104,8 +104,8 @@ func TestHangingDisk(t *testing.T) {
 	})
 }
 
-// A member must sync its term before sending anything but a pre-vote message in it, and sync entries before
-// acknowledging them.
+// A member must not acknowledge entries until it has synced them. Apart from pre-votes, it must not send any message
+// until it has synced that message's term.
 func TestMessagesFollowSyncs(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.hasDisks, w.syncTime = true, 200*time.Millisecond

@@ -89,8 +89,8 @@ func TestLargerSideGoesOn(t *testing.T) {
 	})
 }
 
-// open polls p, and if it comes to lead a fresh group, submits a command that doesn't count as a user's change. A new
-// lot does the same.
+// open mimics the opening of a new lot. Whenever p leads a group that hasn't applied any command yet, it submits one
+// that doesn't count as a user's change.
 func (w *world) open(p *proc) {
 	if p.leader == p.id && p.milestones.isEstablished && !p.milestones.hasAppliedBatch {
 		w.step(p, Input{Writes: []*Write{{Command: []byte("!open"), Answer: func(any, error) {}}}})
@@ -142,7 +142,8 @@ func TestChangeWhileGroupDissolves(t *testing.T) {
 	})
 }
 
-// If users have written only to the younger of two groups, it is the older one that must dissolve and join it.
+// If users have written only to the younger of two groups, the older one must dissolve, and its processes must join the
+// younger.
 func TestUnchangedOlderGroupDissolves(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)
