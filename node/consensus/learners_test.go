@@ -9,8 +9,8 @@ import (
 	"parking/lot/raft"
 )
 
-// Every voter must get each periodic self-description. Learners get only a few per round between them, so they must
-// take fair turns.
+// A node periodically resends its description. Every voter must get it each time, but only a few learners do, so they
+// must take turns evenly.
 func TestLearnersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const learners, rounds = 4 * learnersPerInterval, 12

@@ -132,7 +132,8 @@ func TestEachProblem(t *testing.T) {
 		check("two dead", "", "this lot has lost its majority: gary and harry exited, and 2 of 3 voters must agree; "+
 			`type "save FILE" to keep larry's copy ("read --stale" shows it)`)
 
-		// Live pages of every version split the problem at "; " and add their own quotes to the two commands.
+		// Every version of the live page splits this message at "; " and quotes the two commands itself, so they must
+		// arrive unquoted.
 		const forPages = "must agree; type save FILE to keep larry's copy (read --stale shows it)"
 		if got := larry.Group().Problem; strings.Contains(got, `"`) || !strings.Contains(got, forPages) {
 			t.Errorf("live pages get the problem %q, want %q and no double quotes", got, forPages)

@@ -70,7 +70,8 @@ func TestEachFieldOfDescription(t *testing.T) {
 	}
 }
 
-// A description can arrive after its sender has died, so it must revive the member only if that has a disk.
+// A description can arrive after its sender has died. It must not make the member count as alive again unless the
+// member has a disk, and so can restart.
 func TestDescriptionOfEndedMember(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		n := newTransport(Config{})
@@ -99,7 +100,7 @@ func TestEachFieldOfFrame(t *testing.T) {
 	}
 }
 
-// When there are several lots, a node without one must consistently name the same peer from the oldest.
+// If a node without a lot sees several, it must point the user to a peer in the oldest one, and always to the same peer.
 func TestKeeperHasOldestLot(t *testing.T) {
 	n := newTransport(Config{})
 	if got := n.peerInOtherGroup(); got != "" {

@@ -25,7 +25,7 @@ type lotModel struct {
 }
 
 // apply executes r atomically, or returns the index of the first refused movement and its code. A full lot always
-// refuses entries through a gate. If isStrict is set, it refuses tracked entries too.
+// refuses entries through a gate. If isStrict is set, it also refuses those that a user reports with "track_entry".
 func (m *lotModel) apply(r lot.Request, isStrict bool) (refused int, code lot.Code) {
 	in, passed := maps.Clone(m.in), maps.Clone(m.passed)
 	for i, v := range r.Movements {
@@ -146,8 +146,8 @@ func TestRequestsEqualModel(t *testing.T) {
 	}
 }
 
-// A request for one vehicle must emit exactly one event, Applied or Refusal, that shows whose user sent it. A refused
-// batch must not emit a Refusal.
+// A request for one vehicle must emit exactly one event, Applied or Refusal, that shows whether it came from a local or
+// a remote user. A refused batch must not emit a Refusal.
 func TestRequestsAreAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
 	found(l, 12, 1)
@@ -160,7 +160,7 @@ func TestRequestsAreAnnounced(t *testing.T) {
 	})
 	for round := range 2 {
 		for _, c := range []struct {
-			user string // the request's For field
+			user string // the node whose user sent the request
 			gate lot.GateID
 		}{{"", 0}, {"larry", 0}, {"gary", 0}, {"", 12}, {"larry", 12}, {"gary", 12}} {
 			names := map[bool][2]string{false: {"track_entry", "track_exit"}, true: {"gate enter", "gate exit"}}[c.gate != 0]
@@ -342,7 +342,7 @@ func TestReplicaBeginsAgain(t *testing.T) {
 	apply := func(step int, r lot.Request, replicas ...*Store) {
 		t.Helper()
 		for _, l := range replicas {
-			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // the time is far behind the stamps
+			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // a small step sets the wall clock far back
 				t.Fatal(err)
 			}
 		}

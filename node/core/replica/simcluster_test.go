@@ -42,7 +42,7 @@ func (w *simWorld) heal() {
 	}
 }
 
-// crash stops r, unless it is the last live replica to have joined. Mutations that only r had are lost.
+// crash stops r, unless it is the only live replica that has joined the cluster. Mutations that only r had are lost.
 func (w *simWorld) crash(r *simReplica) {
 	up := 0
 	for _, o := range w.replicas {

@@ -101,7 +101,7 @@ func (w *simWorld) sendEvent(r *simReplica) {
 	}
 }
 
-// checkDecoded checks that m matches the model's mutation id. An exit may have lost its plate.
+// checkDecoded checks that m matches the original mutation with the given ID. An exit may have lost its plate.
 func (w *simWorld) checkDecoded(m *crdt.Mutation, id int32) {
 	was := &w.model.mutations[id]
 	if m.Dot != was.Dot || m.Kind != was.Kind || m.Stamp != was.Stamp || m.Gate != was.Gate || m.Wall != was.Wall ||
@@ -111,7 +111,7 @@ func (w *simWorld) checkDecoded(m *crdt.Mutation, id int32) {
 	}
 }
 
-// forge checks that r rejects a mutation with one of its own dots that it never issued.
+// forge checks that r rejects a mutation that claims to come from r, but that r never made.
 func (w *simWorld) forge(r *simReplica) {
 	made := uint64(len(w.model.ids[r.doc.Self()]))
 	m := crdt.Mutation{

@@ -123,7 +123,7 @@ var simPlates = func() (all []lot.Plate) {
 	for n := range 20_000 {
 		p := "P" + strconv.Itoa(n)
 		if n%5 == 0 {
-			p = "ÄÖ ÜÄÖÜÄÖÜ " + strconv.Itoa(n) // more than 16 bytes long
+			p = "ÄÖ ÜÄÖÜÄÖÜ " + strconv.Itoa(n) // over 16 bytes, so the CRDT can't store it inline
 		}
 		all = append(all, lot.Plate(p))
 	}

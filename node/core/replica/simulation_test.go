@@ -18,7 +18,7 @@ import (
 )
 
 // simWorld simulates CRDT replication and gate placement on one goroutine, without real nodes. Replicas have short logs and
-// skewed clocks, and can crash. The network loses, duplicates and reorders packets, aborts transfers and partitions.
+// skewed clocks, and can crash. The network can be partitioned, abort transfers, and lose, duplicate or reorder packets.
 //
 // A run is a series of episodes, each with fresh replicas that must converge at its end. The seed determines every
 // step, which TestKernelSimulationReplays checks by hashing them.
@@ -92,7 +92,7 @@ func newSimWorld(seed uint64) *simWorld {
 	return &simWorld{model: &simModel{}, rng: rand.New(rand.NewPCG(seed, 0x6b65726e656c))}
 }
 
-// simulate runs at least the given number of steps, since it always finishes the last episode.
+// simulate runs the given number of steps, plus as many as the last episode needs to converge.
 func (w *simWorld) simulate(steps uint64) (err error) {
 	defer func() {
 		switch p := recover(); e := p.(type) {

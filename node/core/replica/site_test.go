@@ -47,8 +47,8 @@ func TestEffectiveSetting(t *testing.T) {
 	}
 }
 
-// Vehicles that pass the same gate on both sides of a partition must all be counted, and one that both sides knew of
-// beforehand only once.
+// After a partition, a gate's count must include the vehicles that passed on either side, without counting earlier ones
+// twice.
 func TestGateCountsOfBothSidesAddUp(t *testing.T) {
 	larry := New(lot.Host{Node: "larry", Incarnation: 1}, 100, time.Now, new(event.Bus))
 	gary := New(lot.Host{Node: "gary", Incarnation: 2}, 100, time.Now, new(event.Bus))

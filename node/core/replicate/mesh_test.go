@@ -95,7 +95,7 @@ func (n *meshNode) Client(name string) (wireconnect.PeerClient, bool) {
 	return n.clients[name], true
 }
 
-// A meshTransport carries RPCs between two nodes, dropping them when the mesh loses "pull".
+// A meshTransport carries RPCs between two nodes. When deciding what to drop, the mesh treats every RPC as a "pull".
 type meshTransport struct {
 	*mesh
 	inMemory
@@ -199,7 +199,7 @@ func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.
 	})
 }
 
-// enter records count vehicles in a single update, using plate as their prefix.
+// enter records count vehicles in a single update. Their plates are plate followed by a number.
 func (n *meshNode) enter(plate string, count int) []crdt.Mutation {
 	return n.store.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for i := range count {

@@ -125,8 +125,8 @@ func TestAllNodesLeave(t *testing.T) {
 	})
 }
 
-// DropsPushes must reject only the chosen sender's pushes, with an error, and a later push must be able to trigger a
-// catch-up. Catching up from a node that has left must fail.
+// When Config.DropsPushes injects a fault for one sender, that sender's pushes must fail while the others get through.
+// Afterwards, a push that asks for a pull must bring the receiver up to date. Pulling from a node that has left must fail.
 func TestDroppedPushes(t *testing.T) {
 	var dropped atomic.Value
 	configure := func(cfg *Config) {

@@ -102,8 +102,8 @@ func (g *gapFinder) handle(m *wire.PushRequest) error {
 	return nil
 }
 
-// Despite lost pushes, lost acknowledgements and overflowing backlogs, a peer must never receive a mutation before its
-// predecessors, unless the same message tells it to pull them. It must end up with everything. To reproduce a run, set
+// Despite lost pushes, lost acknowledgements and overflowing backlogs, a peer must never be pushed a mutation until it
+// has received the earlier ones or been told to pull them. It must end up with everything. To reproduce a run, set
 // PARKING_TEST_SEED to the printed seed.
 func TestPushesLeaveNoGap(t *testing.T) {
 	seed := testkit.Seed(t)
@@ -315,7 +315,7 @@ func TestSendersPauseAfterAFailure(t *testing.T) {
 func TestPullsWaitForEachOther(t *testing.T) {
 	withPeers(t, 12, func(d *testReplicator) {
 		var mu sync.Mutex
-		running, most, pulls := 0, 0, make(map[string][]bool) // each pull's Own flag, by peer
+		running, most, pulls := 0, 0, make(map[string][]bool) // by peer: whether each pull was ownOnly
 		for name, m := range d.peers.all {
 			m.onPull = func(r *wire.PullRequest) {
 				mu.Lock()
