@@ -46,7 +46,8 @@ func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	}
 }
 
-// A write that gets too few acknowledgements must promptly report an unknown outcome, and stay recorded on its own node.
+// A write with too few acknowledgements must report an unknown outcome within about two seconds, and stay recorded on
+// its own node.
 func TestTooFewAcknowledgements(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

@@ -112,7 +112,7 @@ func TestUnreachableNeighbour(t *testing.T) {
 			if n := gary.countNotices("moe"); n != 1 || gary.countAlive() != 2 || moe.countAlive() != 1 {
 				t.Errorf("gary lists %d, moe %d; gary announced %+v", gary.countAlive(), moe.countAlive(), gary.received(node.Notice))
 			}
-			if moe.countNotices("left alone") > 0 { // moe's own address is to blame
+			if moe.countNotices("left alone") > 0 { // moe's own address is the problem, so it must not complain
 				t.Errorf("moe announced %+v", moe.received(node.Notice))
 			}
 		}))

@@ -57,8 +57,8 @@ func (l *lab) writeSteadily(writers []*testNode, count int, gap time.Duration) (
 	return latencies
 }
 
-// A busy cluster stops relaying gossip immediately, but must still deliver 90% of changes within half a second despite
-// packet loss or a cut link.
+// A busy cluster relays changes in gossip rounds rather than on receipt. Even with packet loss or a cut link, 90% must
+// still reach every node within half a second.
 func TestBusyClusterDespiteFaults(t *testing.T) {
 	for _, c := range []struct {
 		size    int
@@ -142,7 +142,7 @@ func TestStreamWithBrokenLink(t *testing.T) {
 		var pulls atomic.Int64
 		nodes[1].Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) })
 		l.writeSteadily(nodes[:1], 600, 100*time.Millisecond)
-		if got := pulls.Load(); got < 60 { // postponing would give 30
+		if got := pulls.Load(); got < 60 { // postponed pulls would total only 30
 			t.Errorf("%d pulls in a minute, want more than one per second", got)
 		}
 	})

@@ -28,7 +28,7 @@ func (f failingPulls) Pull(ctx context.Context, req *connect.Request[wire.PullRe
 	return f.PeerHandler.Pull(ctx, req, to)
 }
 
-// failPulls makes the named node, once started, reject harry's pulls whenever fails returns true.
+// failPulls makes the named node reject harry's pulls whenever fails returns true. Call it before starting that node.
 func (l *lab) failPulls(name string, fails func() bool) {
 	l.beforeRun = func(n *testNode) {
 		if n.Name() == name {

@@ -15,7 +15,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// A slot's ports are congruent modulo portStride.
+// Slot i starts on port firstPort+i, and adds portStride whenever its address changes.
 const firstPort, portStride = 7000, 20
 
 // A slot holds what a simulated node keeps across restarts.
@@ -144,12 +144,12 @@ func (s *sim) updateDNS() {
 	s.dns.set(nil, all...)
 }
 
-// running returns the processes for which noteExit hasn't been called. They may be paused, or have exited on their own.
+// running returns the processes that the simulation considers up. They may be paused, or have exited unnoticed.
 func (s *sim) running() []*testNode {
 	return filter(s.living(), func(n *testNode) bool { return !n.isEnding.Load() })
 }
 
-// stopped returns the slots whose latest process has been through noteExit. It may still be shutting down.
+// stopped returns the slots whose node has exited or is shutting down; see noteExit.
 func (s *sim) stopped() []*slot {
 	return filter(s.slots, func(x *slot) bool { return x.node != nil && x.node.isEnding.Load() })
 }

@@ -13,7 +13,7 @@ import (
 // every 5 ms whether its victim is gone.
 const maxDials = 300
 
-// busyWriter is the number of writes after which a node is allowed a stream for asking slow peers to pull.
+// busyWriter is the number of writes after which a node may open extra streams to ask its peers to pull.
 const busyWriter = 2000
 
 // watchPushes sets n.pushesDirectly once n has a reason to keep a second stream open to each peer: it uses fan-out or

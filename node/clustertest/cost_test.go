@@ -58,7 +58,7 @@ func TestCostOfStart(t *testing.T) {
 				}
 				time.Sleep(3 * time.Second) // let anti-entropy back off
 				pulls.Store(0)
-				ignore[l.owner(1)]() // a crashed node's goroutines linger
+				ignore[l.owner(1)]() // stop counting its pulls, since its goroutines outlive the crash
 				l.crash(l.owner(1).Name())
 				time.Sleep(100 * time.Millisecond)
 				t.Logf("%d pulls after a crash", pulls.Load())

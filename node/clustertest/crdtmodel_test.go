@@ -81,7 +81,7 @@ func (m *crdtModel) checkSuccess(x *request) {
 			x.dots = append(x.dots, t.Dot)
 		}
 	}
-	// An exit refers to its entry rather than its plate, so a node that is missing the entry can't show a gate's exit.
+	// An exit refers to an entry, not a plate, so a node without that entry can't trace an exit made by a remote gate.
 	isGateExit := x.out && x.byGate
 	hadEntry := x.exclusive && len(liveDots(x.before)) > 0
 	mustShow := !isGateExit || hadEntry
@@ -218,7 +218,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			m.failf("the entry %v of %s was lost:%s", d, p, history(p))
 		}
 	}
-	// Entries persist until an exit removes them, and then stay removed.
+	// An entry must persist until an exit removes it, and must then stay removed.
 	for p, dots := range m.agreedLot {
 		for _, d := range dots {
 			if !m.lost[d] {
@@ -240,7 +240,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			}
 		}
 	}
-	// Every entry in the lot is accounted for by a request.
+	// Every entry in the lot must come from a request.
 	for p, dots := range now {
 		for _, d := range dots {
 			if m.lostExits && m.agreedVersion.Contains(d) {

@@ -18,11 +18,11 @@ type faultModel struct {
 	isCatchingUp bool // an awake node may have missed a fault command
 }
 
-// asleep is the modelNode.pause of a sleeping computer. Commands can neither list nor resume it.
+// asleep is the value of modelNode.pause while the node's computer sleeps. Commands can neither list nor end that pause.
 const asleep = "asleep"
 
 type modelNode struct {
-	pause   string // the command that paused the process, asleep, or ""
+	pause   string // the "pause" command in force, or the constant asleep; empty if awake
 	pauser  *modelNode
 	until   time.Time // when the pause expires; zero if never
 	clock   string    // the command that skewed the clock, or ""
@@ -138,7 +138,8 @@ func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	return e, isEnforced
 }
 
-// propagate spreads mayHave transitively over links with no enforced cut. Paused nodes count, since their sockets buffer data.
+// propagate adds to mayHave the markers that could reach each node without crossing an enforced cut. Paused nodes
+// count, since their sockets buffer data.
 func (m *faultModel) propagate() {
 	for range m.nodes {
 		for from, a := range m.nodes {

@@ -73,7 +73,7 @@ func (s *sim) catchUp() {
 type probes struct {
 	mu      sync.Mutex
 	count   int
-	arrived map[string][]time.Time // by label
+	arrived map[string][]time.Time // arrival times by probe label
 }
 
 var probeLabel = regexp.MustCompile(`probe-\d+`)
@@ -143,7 +143,7 @@ func (s *sim) checkLinks() {
 			}
 			all.Go(func() {
 				got := s.probes.measure(s.get(from), s.get(to), 10*time.Millisecond+3*roundTrip)
-				if roundTrip >= 2*maxDelay && want.isAnswered { // links this slow are left to checkJoin
+				if roundTrip >= 2*maxDelay && want.isAnswered { // the RPC may fail on links this slow; checkJoin covers them
 					got.isAnswered = true
 				}
 				packetLeaked := isCut && got.copies > 0

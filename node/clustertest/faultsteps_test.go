@@ -21,7 +21,7 @@ func (s *sim) shuffled() []string {
 	return names
 }
 
-// command runs a fault command at a node. An error fails the test unless steps overlap; a range error always does.
+// command runs a command at the named node. An error fails the test, but overlapping worlds tolerate any except lot.Range.
 func (s *sim) command(at, text string, run func(context.Context, *testNode) error) {
 	s.logf("%s> %s", at, text)
 	n := s.get(at)
@@ -93,8 +93,8 @@ func (s *sim) known(at string) []string {
 	return filter(s.shuffled(), func(name string) bool { return s.knows(at, name) })
 }
 
-// knows reports whether a node can be expected to know another's current process. After a restart, gossip may not have
-// brought the news yet, except on one computer in a stepwise world.
+// knows reports whether node at should know name's current process. News of a restart may lag, except on one computer
+// in a stepwise world.
 func (s *sim) knows(at, name string) bool {
 	if name == at || (s.computers == oneComputer && s.pace == stepwise) {
 		return true
@@ -306,7 +306,7 @@ func (s *sim) trackHiddenFault(what string, span time.Duration, end func()) {
 	})
 }
 
-// recordFault writes a hidden fault into every ready node's history. Call end when the fault is over.
+// recordFault writes a fault that no command injected into every ready node's history. Call end when it is over.
 func (s *sim) recordFault(what string) (end func()) {
 	s.logf("%s", what)
 	s.note(hiddenFault)

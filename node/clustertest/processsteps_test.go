@@ -84,7 +84,8 @@ func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	}
 }
 
-// mayStop reports whether the world allows stopping name. If that could cost Raft a majority of its logs, it notes logsGone.
+// mayStop reports whether the named node may be stopped. If it allows an exit that could cost Raft a majority of its
+// logs, it notes logsGone.
 func (s *sim) mayStop(at, name string) bool {
 	switch {
 	case s.pace == calm:

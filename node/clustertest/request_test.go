@@ -17,7 +17,7 @@ type request struct {
 	out        bool
 	gate       lot.GateID
 	byGate     bool // the request went through a gate, which may run on another node
-	exclusive  bool // no other request enters this plate
+	exclusive  bool // the plate enters at most once in the whole run
 	acks       int  // requested number of acknowledgements
 	begin, end time.Time
 

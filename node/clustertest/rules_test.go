@@ -22,8 +22,8 @@ import (
 // A fact is something that has happened in a run and weakens the manual's guarantees from then on.
 type fact string
 
-// Two documented limitations need no fact. The --join target is up at the end of each phase, so every node can be
-// found. And a node's processes never overlap, so none loses its name (see lostname_test.go).
+// Two other documented limitations can't arise here. Every node can be found, because the --join target is up at the
+// end of each phase. No node loses its name (see lostname_test.go), because its processes never overlap.
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
@@ -87,14 +87,15 @@ func (s *sim) observe(n *testNode) {
 	})
 }
 
-// In a calm world, every request has a definite outcome unless its node is leaving, and crdtModel excuses no loss.
+// In a calm world, every request must have a definite outcome unless its node is leaving. (crdtModel also tolerates no
+// loss there.)
 func (s *sim) checkCalmAnswer(x *request) {
 	if s.pace != calm || x.code() != lot.Unknown {
 		return
 	}
 	if !x.node.isEnding.Load() {
 		s.failf("calm", "%v", x)
-	} else if s.isRaft() && s.disk != "none" { // it may still commit, and a restarted node has only a snapshot of it
+	} else if s.isRaft() && s.disk != "none" { // the request may still commit, and reach the restarted node only in a snapshot
 		s.note(recordGone)
 	}
 }
@@ -109,7 +110,7 @@ func (s *sim) checkBootstrap(founder *testNode) {
 	}
 }
 
-// commonEntries returns the live entries of the first node that every node has seen.
+// commonEntries returns the entries that are live on nodes[0] and that all nodes have seen.
 func commonEntries(nodes []*testNode) []crdt.Dot {
 	var entries []crdt.Dot
 	for _, dots := range nodes[0].EntryDots() {
@@ -120,15 +121,16 @@ func commonEntries(nodes []*testNode) []crdt.Dot {
 	})
 }
 
-// A rolling restart preserves fully replicated entries, even under --keep faults: each new process must have them by the
-// time it is ready.
+// A rolling restart must preserve fully replicated entries, even under --keep faults: each new process needs them by
+// the time it is ready.
 func (s *sim) checkSurvival(n *testNode, entries []crdt.Dot) {
 	if !every(entries, n.Version().Contains) {
 		s.failf("rolling restart", "%s is ready, but lacks some of the %d vehicles that all nodes had", n.Name(), len(entries))
 	}
 }
 
-// hasOwnChanges reports whether n authored any change. Under Raft, it may have been applied only by other nodes.
+// hasOwnChanges reports whether n authored any change. It checks the other replicas too, since under Raft n may not
+// have applied it.
 func (s *sim) hasOwnChanges(n *testNode) bool {
 	return slices.ContainsFunc(append(s.running(), n), func(o *testNode) bool { return o.Version().Max(n.Replica.Self()) > 0 })
 }
@@ -157,7 +159,8 @@ func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 	}
 }
 
-// A new process must be discovered. If the others have the lot and no fault is in the way, it must also receive the lot.
+// A new process must find another member. If the others have the lot and no fault is in the way, it must also receive
+// the lot.
 func (s *sim) checkJoin(n *testNode) {
 	s.checkMissingLot(n)
 	if !s.within(recoveryTimeout*2/3, func() bool { return len(n.Members()) > 1 }) {
@@ -177,8 +180,8 @@ func (s *sim) checkJoin(n *testNode) {
 	}
 }
 
-// During a burst, authors push to every member, whereas plain gossip reaches at most eight in one hop. A relay with
-// faster links can overtake the author, so only one of the last ten events has to show this.
+// During a burst, writers send directly to every member, so a change must reach more nodes in one hop than the eight that
+// plain gossip can. A relay with faster links can overtake the writer, so one such event among the last ten is enough.
 func (s *sim) checkBusy() {
 	var recent [][]byte
 	s.running()[0].Agent.Route(func(payload []byte) bool {
@@ -198,7 +201,8 @@ func (s *sim) checkBusy() {
 	}
 }
 
-// After every step, equal version vectors imply equal digests. In a stepwise world, the faults must also match the model.
+// After every step, replicas with equal version vectors must have equal digests. In a stepwise world, the faults must
+// also match the model.
 func (s *sim) checkStep() {
 	nodes := s.running()
 	digest, seen := nodes[0].DigestAndVersion()
@@ -274,8 +278,9 @@ func wantedVoters(nodes int) int {
 	return min(nodes, 3)
 }
 
-// isGroupHealthy reports whether the running nodes are ready, agree on a leader and, if none is down, have a full set of
-// voters. The voter list alone won't do: it shows a replacement at once, but the dead voter counts until that one is ready.
+// isGroupHealthy reports whether the running nodes are ready, agree on a leader and, if none is down, have a full set
+// of voters. The voter list isn't enough: it shows a replacement immediately, but the dead voter still counts until the
+// replacement is ready.
 func (s *sim) isGroupHealthy() bool {
 	nodes := s.running()
 	want := wantedVoters(len(nodes))

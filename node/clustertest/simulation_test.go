@@ -35,7 +35,7 @@ const (
 )
 
 // TestSimulation subjects a random cluster to random faults while users send it requests, and checks that it keeps the
-// manual's guarantees. Each phase of faults ends with a heal, after which the cluster must recover. Start with sim.run.
+// manual's guarantees. Each phase of faults ends with a heal, after which the cluster must recover. Start reading at sim.run.
 //
 //   - world_test.go draws the configuration, and computers_test.go launches nodes in it.
 //   - *steps_test.go inject the faults, and workload_test.go generates the requests.
@@ -69,21 +69,21 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// A sim is one run of a world. Only the test's goroutine may draw random numbers or modify unsynchronized fields.
+// A sim is one run of the simulation. Only the test's goroutine may draw random numbers or modify unsynchronized fields.
 type sim struct {
 	*lab
 	world
 	began       time.Time
-	slots       []*slot // size+1 of them; the last is a spare for the join step
+	slots       []*slot // one per node, plus a spare for the join step
 	dns         fakeDNS
-	syncTime    time.Duration  // fsync latency of the slowest disk
+	syncTime    time.Duration  // upper bound on fsync latency, except during a hang
 	side        []string       // the nodes on one side of the latest link fault
 	hasJustKept bool           // the previous step injected a fault with --keep
 	entered     int            // counter for unique plates
-	inFlight    atomic.Int32   // see maxInFlight
+	inFlight    atomic.Int32   // requests in progress; see maxInFlight
 	pending     sync.WaitGroup // background steps and requests
 
-	// What the rules check against.
+	// Models and observations used by the checks.
 	lot           *crdtModel
 	answers       raftHistory
 	applied       applyChecker
@@ -93,7 +93,7 @@ type sim struct {
 	lastFull      atomic.Int64 // when a replica was last full, in Unix nanoseconds
 	facts         sync.Map     // set of facts; see note
 	exited        []*testNode
-	reserved      sync.Map // set of names that chooseName gave to a slot other than their own
+	reserved      sync.Map // set of names picked by a slot that doesn't own them; see chooseName
 	met           sync.Map // set of {observer, member}: observer has seen member alive
 	reported      sync.Map // latest crdt.Version reported, by {receiver, sender}
 	log           logLines
@@ -133,9 +133,9 @@ func (s *sim) logf(format string, args ...any) {
 	fmt.Fprintf(&s.log, "%9.3fs %s\n", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// drawStep picks one of the world's steps, to be run at an awake node. Duplicates act as weights. Two biases steer it
-// towards interesting states: a --keep fault is usually followed by an exit, since the flag only matters across restarts,
-// and a node without --sname tends to join while another is silent.
+// drawStep picks a random step, to be run at an unpaused node. Repeated entries are more likely. Two biases favour
+// interesting states. After a --keep fault it prefers stopping a node, since the flag only matters across restarts.
+// During a cut or pause it prefers adding a node without --sname.
 func (s *sim) drawStep() func(at string) {
 	byKind := map[kind][]func(string){
 		joins:     {s.join, s.restart},

@@ -14,7 +14,7 @@ import (
 // maxInFlight caps concurrent requests, because checking linearizability is exponential in their number.
 const maxInFlight = 48
 
-// resident parks before the first step and never leaves, so a node has the original lot if it has this plate.
+// resident is a vehicle that parks before the first step and never leaves, so it identifies the original lot.
 const resident = "RESIDENT"
 
 func (s *sim) parkResident() {
@@ -165,7 +165,7 @@ func (s *sim) read(n *testNode, p lot.Plate) {
 	s.logf("  read %s at %s: %s", p, n.Name(), answer)
 }
 
-// replicasWith returns the highest replica count among dots, including dead processes.
+// replicasWith counts the processes, dead or alive, that have each dot, and returns the highest count.
 func (s *sim) replicasWith(dots []crdt.Dot) (most int) {
 	for _, d := range dots {
 		holders := filter(s.processes(), func(n *testNode) bool { return n.Version().Contains(d) })

@@ -28,7 +28,7 @@ type world struct {
 	longNames    bool // names have the maximum length, and differ only at the end
 	has          map[kind]bool
 	idlesLong    bool // idle once for over an hour, so that Serf reaps failed members
-	isBusy       bool // twelve gossiping nodes under write bursts, so that authors push to every member
+	isBusy       bool // twelve nodes under write bursts, so that writers send directly to every member
 	fastPushPull bool // Serf exchanges member lists so often that they race with leaves and restarts
 }
 
@@ -47,7 +47,7 @@ const (
 // Values of world.computers.
 const (
 	oneComputer = "one"
-	classroom   = "classroom" // a computer per node; the others --join the first, the teacher
+	classroom   = "classroom" // one computer per node; the others --join the first (the teacher)
 	pods        = "pods"      // DNS discovery; a restarted node gets a new address and loses its history
 )
 
@@ -64,7 +64,7 @@ const (
 	pauses    kind = "pause"
 	cuts      kind = "cut"
 	badLinks  kind = "bad-link"
-	outages   kind = "outage" // of the underlying network
+	outages   kind = "outage" // the underlying network is cut or congested
 	keeps     kind = "keep"
 	clocks    kind = "clock"
 	gateMoves kind = "gate-move"
@@ -122,7 +122,7 @@ func drawWorld(seed uint64) world {
 	} {
 		isEnabled := oneIn(r, 2)
 		isOption := k == keeps || k == logLosses
-		if isOption && !isEnabled { // a second chance, since an option matters only in combination with two other kinds
+		if isOption && !isEnabled { // draw again, since an option matters only together with two other kinds
 			isEnabled = oneIn(r, 2)
 		}
 		if k == cuts && w.idlesLong {
@@ -144,7 +144,7 @@ func drawWorld(seed uint64) world {
 		w.has[bursts] = oneIn(r, 2)
 	}
 	wantsFastPushPull := oneIn(r, 4)
-	if w.pace == calm && !wantsFastPushPull { // favour calm worlds, the only ones that catch every false failure report
+	if w.pace == calm && !wantsFastPushPull { // more likely in calm worlds, since only they catch every false failure report
 		wantsFastPushPull = !oneIn(r, 3)
 	}
 	w.fastPushPull = wantsFastPushPull && !w.idlesLong && !w.isBusy
@@ -162,7 +162,7 @@ func (w world) maxLatency() time.Duration {
 	return 2 * time.Millisecond
 }
 
-// choices describes w as one token per choice.
+// choices lists w's settings as tokens such as "ledger=raft" and "+kill".
 func (w world) choices() []string {
 	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t fast-push-pull=%t",
 		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames, w.fastPushPull))
