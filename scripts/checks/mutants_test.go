@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// patchHeader matches the header of a planted bug, as described in scripts/mutants/README.md.
+// patchHeader matches the header of a patch that plants a bug. scripts/mutants/README.md describes the format.
 var patchHeader = regexp.MustCompile(`^name: ([a-z-]+)\nwhat: [A-Z].*\.\ntests: ([a-z/]+)( \S+)?\n(found by: .+\n)?\n--- a/`)
 
 // Every patch in scripts/mutants must have a valid header and still apply to the source.

@@ -46,7 +46,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 		}
 		refusing++
 		c := exec.Command("bash", filepath.Join(repoRoot, path))
-		c.Env = []string{"PATH=" + bin} // a script that carries on finds nothing to run
+		c.Env = []string{"PATH=" + bin} // only the fake uname, so a script that doesn't exit finds nothing else to run
 		if out, err := c.CombinedOutput(); err == nil || !regexp.MustCompile(`^`+path+` needs Linux.*\n$`).Match(out) {
 			t.Errorf("%s uses %s, and on macOS it prints %q, %v", path, use[1], out, err)
 		}

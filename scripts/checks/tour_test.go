@@ -18,7 +18,8 @@ var update = flag.Bool("update", false, "correct the line numbers in the tour's 
 
 const tourPage = "docs/development/architecture.md"
 
-// tourName matches a name in backticks, an optional link with a file, lines and title, and an optional arrow.
+// tourName matches a name in the code tour: the name in backticks, an optional link (file, lines and title), and an
+// optional arrow, which means that it calls the next function.
 var tourName = regexp.MustCompile("\\[?`([\\w.]+)`" + `(?:\]\(\.\./\.\./([\w/]+\.go)(#L\d+(?:-L\d+)?)?(?: "([^"]+)")?\))?(\s+→)?`)
 
 // The code tour in architecture.md must match the source: the functions it names, the calls between them and the line numbers
@@ -34,7 +35,7 @@ func TestTour(t *testing.T) {
 	files := token.NewFileSet()
 	named := make(map[string]bool)
 	var path string
-	var caller *ast.FuncDecl // the function before an arrow
+	var caller *ast.FuncDecl // the previous function, if the tour says that it calls this one
 	var corrections []string // pairs of old and new text
 	for _, m := range tourName.FindAllStringSubmatch(tour, -1) {
 		name, link, lines, title, isCaller := m[1], m[2], m[3], m[4], m[5] != ""

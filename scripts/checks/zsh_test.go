@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Commands in the docs must have no trailing comment, because an interactive zsh passes it on as arguments. parking
-// ignores those, but other programs don't.
+// An interactive zsh passes a trailing comment on as arguments, so commands in the docs must not have one. parking's
+// own commands are exempt, because it ignores those arguments.
 func TestCommandsInDocsHaveNoComments(t *testing.T) {
 	commented := regexp.MustCompile(`(?m)^ {4,}(go|curl|kind|minikube|helm|docker|kubectl|\.ci/\S+|scripts/\S+) (.* )?# .*`)
 	for _, page := range glob(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "scripts/*/*.md", "scripts/tools/*/*.md", "cmd/*/*.md") {

@@ -105,7 +105,7 @@ func (d *pageDemo) open(t *testing.T) {
 	}()
 }
 
-// awaitLife waits for a life event in which node takes one of the given turns, such as watch.TurnDied.
+// awaitLife waits until the page reports one of the given lifecycle changes for node, such as watch.TurnDied.
 func (d *pageDemo) awaitLife(t *testing.T, node string, turns ...string) {
 	t.Helper()
 	late := time.After(30 * time.Second)
@@ -203,8 +203,8 @@ larry> spaces
 	d.awaitExit(t, 1)
 }
 
-// A demo's page must show the session from its start. Afterwards it must let users stop and restart nodes, and outlive
-// all of them.
+// A demo's page must show the session from its start. Afterwards it must let users stop and restart nodes, and keep
+// working even when every node is down.
 func TestPageOfDemo(t *testing.T) {
 	t.Parallel()
 	d := startPageDemo(t, "--pace", "0", sessionFile(t, `start larry gary harry

@@ -176,8 +176,8 @@ func evaluate[T any](p *tab, expression string) T {
 	return v
 }
 
-// await polls a JavaScript expression until it is truthy. After testkit.Patience it fails the test, printing the
-// description in what, the page's text and any console errors. Unlike evaluate, it doesn't await promises.
+// await polls a JavaScript expression until it is truthy. After testkit.Patience it fails the test, printing the page's
+// text and any console errors. Unlike evaluate, it doesn't await promises.
 func (p *tab) await(what, expression string) {
 	p.t.Helper()
 	var err error

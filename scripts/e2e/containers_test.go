@@ -74,8 +74,8 @@ func checkVolume(t *testing.T, image string) {
 	}
 }
 
-// measure kills, disconnects, readdresses and stops containers, checking that the cluster recovers each time. It logs
-// reaction times, image size and memory use.
+// measure checks that the cluster recovers when a container is killed, disconnected, given a new address or stopped. It
+// logs reaction times, image size and memory use.
 func (c *composition) measure() {
 	t, f := c.t, resultTable{table.NewWriter()}
 	larry, gary, harry := c.containers["larry"], c.containers["gary"], c.containers["harry"]

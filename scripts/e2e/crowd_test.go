@@ -165,8 +165,8 @@ func (c *crowd) notePauses(ctx context.Context) {
 	c.paused = slices.DeleteFunc(c.paused, func(name string) bool { return !strings.Contains(faults, "pause "+name) })
 }
 
-// startOrEnd starts the named node if it is down, and otherwise stops or kills it. It spares the node at, where it
-// types "kill-node".
+// startOrEnd starts the named node if it is down, and otherwise stops or kills it. at names the node that runs
+// "kill-node", which is itself never stopped.
 func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a start or an end", 30*time.Second)
 	defer cancel()

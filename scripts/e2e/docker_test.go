@@ -57,7 +57,6 @@ func docker(t *testing.T, args ...string) string {
 	return strings.TrimSpace(out.String())
 }
 
-// inspect returns the output of "docker inspect --format template".
 func (c *container) inspect(template string) string {
 	c.t.Helper()
 	return docker(c.t, "inspect", "--format", template, c.name)
@@ -110,7 +109,7 @@ func (w *pendingAwait) wait(begin time.Time) time.Duration {
 	return end.Sub(begin)
 }
 
-// await runs "await" for each condition in turn.
+// await blocks until each condition has held in turn, using the node's own "await" command.
 func (c *container) await(conditions ...string) {
 	c.t.Helper()
 	for _, condition := range conditions {

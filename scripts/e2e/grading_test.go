@@ -60,7 +60,8 @@ func TestGradingWithoutProgress(t *testing.T) {
 	}
 }
 
-// If the clone differs from the running program, that difference mustn't be mistaken for the planted bug.
+// Grading builds the buggy program from the user's clone, which may differ from the running program. A failure caused
+// by that difference must not be mistaken for the planted bug.
 func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	t.Parallel()
 	clone := t.TempDir()

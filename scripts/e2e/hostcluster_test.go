@@ -30,7 +30,8 @@ type hostCluster struct {
 // hostNames lists the nodes. The others join the first.
 var hostNames = []string{"larry", "gary", "harry"}
 
-// startHosts starts a cluster and waits until the nodes agree and each runs a gate. See newHostNetwork for the label what.
+// startHosts starts a cluster and waits until the nodes agree and each runs a gate. The "what" label must differ
+// between parallel tests.
 func startHosts(t *testing.T, what string) *hostCluster {
 	t.Helper()
 	dir := testkit.ShortDir(t)

@@ -18,14 +18,13 @@ import (
 // A hostNetwork is a simulated LAN with no route to the real network. Each host is a network namespace whose eth0 is
 // attached to a bridge in a separate namespace.
 type hostNetwork struct {
-	prefix string   // starts the name of each namespace in this network
+	prefix string   // shared by this network's namespace names, as in "parking-1234-machines-"
 	names  []string // namespace names, without the prefix
 }
 
 const (
-	// namespacePrefix, followed by the test's process ID, starts every namespace name.
+	// Namespace names begin with namespacePrefix and the test's PID, which is how removeStaleNamespaces finds leftovers.
 	namespacePrefix = "parking-"
-	// bridgeNamespace holds the bridge.
 	bridgeNamespace = "wire"
 )
 
@@ -51,7 +50,7 @@ func removeStaleNamespaces(t *testing.T) {
 	}
 }
 
-// newHostNetwork creates a network of the named hosts, and removes it when the test ends. The label what becomes part
+// newHostNetwork creates a network of the named hosts, and removes it when the test ends. The "what" label becomes part
 // of the namespace names, so it must differ between parallel tests.
 func newHostNetwork(t *testing.T, what string, names ...string) *hostNetwork {
 	t.Helper()

@@ -112,7 +112,7 @@ func recordVehicles(c *hostCluster, r *scenarioResults) {
 	}
 }
 
-// watchTime is how long to watch a cluster that should stay intact. Failure detection takes much less.
+// watchTime is how long to watch a cluster that should stay intact. The nodes would detect a failure well within this time.
 const watchTime = 4 * time.Second
 
 func playOneWay(t *testing.T, c *hostCluster, method faultMethod, r *scenarioResults) {

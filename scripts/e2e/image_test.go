@@ -144,8 +144,8 @@ func TestComposeVolumes(t *testing.T) {
 	}
 }
 
-// scripts/licences, which supplies the archives and images, must collect a licence for Go and for every module in the
-// binary's build info.
+// Archives and images get their licences from scripts/licences, so it must collect one for Go and for every module
+// linked into the binary.
 func TestLicences(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	t.Parallel()

@@ -46,9 +46,9 @@ func goVariables(t *testing.T) (env []string) {
 	return env
 }
 
-// Each lesson's sample answer must pass with real processes. Building a planted bug is slow, so that half of the check,
-// and the other stored answers, run only for the lessons named by -exercises. Package repl/lab/tab judges all answers
-// in virtual time, without the bugs.
+// Each lesson's sample answer must pass with real processes. For the lessons named by -exercises, the test also grades
+// the other stored answers, and runs them all against the lesson's planted bug, which is slow to build. Package
+// repl/lab/tab grades all answers in virtual time, but without the bugs.
 func TestExercises(t *testing.T) {
 	t.Parallel()
 	for _, l := range session.Lessons() {
@@ -148,8 +148,9 @@ func judgeAnswers(t *testing.T, lesson int) {
 	}
 }
 
-// A command at a paused node races with news from its peers, so the judge must retry the session if that step fails,
-// but not if an ordinary one does. Here "save" fails only once, because the test then creates the missing directory.
+// A command typed at a paused node races with messages from its peers, so the judge must retry the session if that step
+// fails. It must not retry for any other step. Here "save" fails only once, because the test then creates the missing
+// directory.
 func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 	t.Parallel()
 	for before, isSolved := range map[string]bool{"gary> pause larry": true, "gary> read": false} {
@@ -173,12 +174,12 @@ func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 	}
 }
 
-// An abandoned lesson must resume where the reader stopped. Here that is the second question, which is step 8 because a
-// choice plays its own commands and "await" needs no key.
+// An abandoned lesson must resume where the reader stopped, which here is the second question (step 8).
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	// Any line advances a slide, but the question rejects 7. Then come a wrong answer and five presses of Enter.
+	// Any line advances a slide, but the first question rejects "7". A wrong answer and five presses of Enter then
+	// reach step 8, since answering plays the question's commands and "await" needs no key.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {

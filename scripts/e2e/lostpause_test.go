@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A paused process must stay listed and resumable until it exits, even once the runtime directory stops listing it as a
-// neighbour.
+// Until it exits, a paused process must remain resumable and appear in "faults", even if the runtime directory stops
+// listing it as a neighbour.
 func TestPauseOutlivesRegistration(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -66,7 +66,7 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 			c.check()
 			c.crash("ann")
 			c.start("ann")
-			c.must("ann", "partition ann | ben --keep") // posting a note prunes those of exited processes
+			c.must("ann", "partition ann | ben --keep") // writes a note file, which triggers pruning of stale ones
 			c.check()
 			c.must("ann", "heal")
 		},

@@ -149,7 +149,7 @@ func TestMachines(t *testing.T) {
 		}
 	})
 
-	// The flag that gary suggests for larry must be enough to bring them together.
+	// gary can't reach a node that listens only on loopback, and must suggest a --bind flag that fixes this.
 	t.Run("larry on the loopback", func(t *testing.T) {
 		larrys.t, garys.t = t, t
 		stop, _ := larrys.serve("larry")
@@ -173,7 +173,7 @@ func TestMachines(t *testing.T) {
 		larrys.t, garys.t = t, t
 		silent, answers := garys.startNameServer("127.0.0.2"), garys.startNameServer("127.0.0.3")
 		silent.SetMode(dnstest.Silent)
-		answers.Set("lot.test. A 10.77.0.99", "lot.test. A "+n.ip("larry"), "lot.test. A 10.77.0.98") // the 1st and 3rd are unused
+		answers.Set("lot.test. A 10.77.0.99", "lot.test. A "+n.ip("larry"), "lot.test. A 10.77.0.98") // only the second is a real host
 		garys.setNameServers("127.0.0.2", "127.0.0.3")
 		larrys.serve("larry", "--bind", at)
 		begin := time.Now()

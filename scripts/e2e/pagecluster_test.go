@@ -151,7 +151,7 @@ func (c *pageTest) step(name string, play func()) {
 // A moment is a snapshot of a page, taken when it matched the nodes. testHistory revisits it.
 type moment struct {
 	tab      *tab
-	position float64 // of the latest event, on the page's timeline
+	position float64 // timeline position of the latest event
 	nodes    map[string]shownNode
 }
 

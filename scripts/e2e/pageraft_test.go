@@ -92,7 +92,7 @@ func (p *tab) showsMajority(plate string) (found bool) {
 		}
 	}
 	for _, all := range requests {
-		if len(all) < 3 { // the missing node may have been part of the majority
+		if len(all) < 3 { // inconclusive: a node that the page missed may have completed the majority
 			continue
 		}
 		found = true

@@ -116,7 +116,7 @@ func (c *pageTest) testKeyboard() {
 	p.await("the space bar stops the time", "parking.mode === 'still'")
 	p.press("l")
 	p.await("L returns to the present", "parking.mode === 'live'")
-	// The nodes may have made changes of their own since the vehicle entered.
+	// Step back to the vehicle's entry, since the nodes may have made changes of their own after it.
 	if !p.stepBack("parking.pointer.latestMark.plate === 'KEY 1'") {
 		p.t.Error("the page has no mark for KEY 1")
 	}

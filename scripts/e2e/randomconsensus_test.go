@@ -42,8 +42,8 @@ func TestFounding(t *testing.T) {
 	})
 }
 
-// With --data, "verdict" must pass under both ledgers even if some or all of the three nodes are killed at once, under
-// load from 16 users, and restarted.
+// With --data, both ledgers must keep their guarantees across crashes. While 16 users move vehicles in and out, some or all
+// of the three nodes are killed simultaneously and restarted. "verdict" then checks the history of all the processes.
 func TestRandomCrashes(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"crdt", "raft"} {

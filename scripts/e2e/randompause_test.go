@@ -24,8 +24,8 @@ var (
 	pauseSeed   = flag.Uint64("pause-seed", 0, "the seed of the first cluster of TestRandomPauses (0: see testkit.Seed)")
 )
 
-// A model of the pauses, the process states from ps, and every awake node's "faults" must agree after each random step.
-// The steps pause and resume real processes, even across a partition, while nodes die, leave and restart.
+// On every awake node, "faults" must list exactly the processes that are paused, according to both ps and a model.
+// Random steps pause and resume real processes, even across a partition, while nodes die, leave and restart.
 func TestRandomPauses(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -60,7 +60,7 @@ type pauseCluster struct {
 type pauseNode struct {
 	*testkit.Process
 	isPaused bool
-	pauser   *pauseNode // nil if the node asked an unknown neighbour to pause it
+	pauser   *pauseNode // nil after a self-pause, which any neighbour may have carried out
 }
 
 func (c *pauseCluster) pick(names []string) string { return names[c.rand.IntN(len(names))] }
@@ -124,8 +124,8 @@ func (c *pauseCluster) check() {
 	}
 }
 
-// pause makes the node at pause a random node, possibly itself. That must be refused if the target is already paused,
-// or is the last one awake.
+// pause types a "pause" command for a random node, possibly the one whose prompt it uses. The command must be refused
+// if the target is already paused, or is the last one awake.
 func (c *pauseCluster) pause(at string) {
 	name := c.pick(slices.Sorted(maps.Keys(c.nodes)))
 	n := c.nodes[name]
@@ -167,7 +167,7 @@ func (c *pauseCluster) pauseBriefly(at string) {
 	}
 }
 
-// resume resumes a paused node with "resume", "heal" or SIGCONT, as the shell's fg would.
+// resume wakes a paused node with "resume", with "heal", or with the SIGCONT that a shell's fg would send.
 func (c *pauseCluster) resume(at string) {
 	for _, name := range pauseNames {
 		n := c.nodes[name]

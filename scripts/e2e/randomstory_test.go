@@ -33,7 +33,7 @@ func TestRandomStories(t *testing.T) {
 		rounds = 8
 	}
 	checkStories(t, cmp.Or(*storyRounds, rounds), func(t *testing.T, c *crowd) {
-		c.typesAtPaused = true // a simulated pause only cuts the links
+		c.typesAtPaused = true // a simulated pause only cuts links, so the prompt still works
 		inVirtualTime(t, func(t *testing.T) {
 			c.check(t, func(script *session.Script, opt session.Options) error { return simulate(t, script, opt, c.ledger) })
 		})
@@ -86,7 +86,7 @@ func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
 
 // check plays a random session, replays its story on fresh nodes, and compares the vehicles.
 func (c *crowd) check(t *testing.T, play func(*session.Script, session.Options) error) {
-	// vehiclesAfter plays text, calls more, and returns each node's plates.
+	// vehiclesAfter plays the session in text, calls more while the nodes are still up, and returns each node's plates.
 	vehiclesAfter := func(text string, more func(context.Context) error) (plates map[string]string, _ error) {
 		script, err := session.Parse("story.park", strings.NewReader(text))
 		if err != nil {

@@ -110,7 +110,7 @@ func TestCastOfFailedSession(t *testing.T) {
 	if _, text, _ := readCast(t, file); !strings.Contains(text, d.stderr.String()) || !strings.HasSuffix(text, ", failed\n") {
 		t.Errorf("the recording shows\n%s", text)
 	}
-	file = filepath.Join(t.TempDir(), "x.cast") // a new file, since an interrupted run never overwrites one
+	file = filepath.Join(t.TempDir(), "x.cast") // a new file, since an interrupted run never overwrites a recording
 	d = startDemo(t, sessionFile(t, waitingSession), "--record", file, "--verbose")
 	before := d.readUntil(t, "25s")
 	if err := d.Process.Signal(os.Interrupt); err != nil {

@@ -318,7 +318,8 @@ func TestWrongExpectation(t *testing.T) {
 	}
 }
 
-// A typo counts as the failure that "!" expects, so it must draw a note. A real refusal must not.
+// A step marked "!" is expected to fail, so a typo in it would pass unnoticed. It must produce a note, while a real
+// refusal must not.
 func TestNoteAboutTypingMistake(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, "start larry\n! larry> gaet 1 enter A\n! larry> isolate gray\n! larry> read --stal\n! larry> track_exit A\n"))

@@ -26,8 +26,7 @@ import (
 // maxSiteSize caps a visitor's download, in bytes. It is meant to catch accidents, and leaves room for newer versions of Go.
 const maxSiteSize = 8_000_000
 
-// TestSite builds the website, which runs a cluster in a browser tab, and passes its directory to each subtest. Add new
-// site tests here, so that they share the build.
+// The website runs a cluster in a browser tab. Its tests are all subtests of this one, so that they share one build.
 func TestSite(t *testing.T) {
 	t.Parallel()
 	builder, dir := buildSite(t)
@@ -150,7 +149,7 @@ func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, down
 				w.Header().Set("Content-Encoding", "gzip")
 			}
 		}
-		w.Header().Set("Cache-Control", "no-store") // so offline tests can't pass on the HTTP cache
+		w.Header().Set("Cache-Control", "no-store") // keep the HTTP cache from masking a broken offline copy
 		files.ServeHTTP(w, r)
 	}))
 	t.Cleanup(s.Close)

@@ -29,7 +29,7 @@ const cramped = `(() => {
 	return problems;
 })()`
 
-// The site must work in small windows and with assistive settings.
+// The site must work in small windows, with forced colours, and for users of screen readers.
 func testSiteDisplays(t *testing.T, dir string) {
 	browser, home := startBrowser(t), startClassHost(t, dir).plain
 	t.Run("small free play", func(t *testing.T) {

@@ -31,7 +31,7 @@ var (
 	storyPage  = pageKind{"story", "", `document.querySelector('#status').textContent.includes('are real programs')`}
 	lessonPage = pageKind{"lesson", "lesson-1.html", clusterRuns}
 	playPage   = pageKind{"free play", "play.html", clusterRuns}
-	// write.html loads its worker only for an attack, so the expression starts one.
+	// write.html doesn't load its worker until "Attack" is clicked, so the expression clicks it.
 	writePage = pageKind{"write", "write.html", `(document.querySelector('#result h2') || document.querySelector('#attack').click(),
 		document.querySelector('[data-outcome=broken]'))`}
 
@@ -174,7 +174,7 @@ func testServerSettings(t *testing.T, dir string) {
 		{"scripts as text", addHeader(".js", "Content-Type", "text/plain"), `as text/plain.*text/javascript`},
 		{"styles as text", addHeader(".css", "Content-Type", "text/plain"), `as text/plain.*text/css`},
 	} {
-		for _, kind := range []pageKind{storyPage, lessonPage, writePage} { // free play loads like a lesson
+		for _, kind := range []pageKind{storyPage, lessonPage, writePage} { // omits free play, which loads like a lesson
 			t.Run(c.name+"/"+kind.name, func(t *testing.T) {
 				host := startClassHost(t, dir)
 				host.setFault(c.fault)
@@ -195,7 +195,8 @@ func testServerSettings(t *testing.T, dir string) {
 	}
 }
 
-// The page must blame the policy for a blocked download, although to a script that looks just like a dead server.
+// If the Content Security Policy blocks the download, the page must say so, although to a script that looks just like a
+// dead server.
 func testBlockedDownload(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(addHeader("", "Content-Security-Policy", "connect-src 'none'"))

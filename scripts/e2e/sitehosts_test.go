@@ -65,7 +65,7 @@ func testSiteOnStaticHost(t *testing.T, dir string) {
 	t.Run("frame", func(t *testing.T) { testSandboxedFrame(t, dir) })
 }
 
-// A first visit to any page must store the site for offline use, downloading the program only once.
+// A first visit to any page must store the site for offline use, downloading the WebAssembly program only once.
 func testOfflineAfterEachPage(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	for _, page := range []string{"index.html", "play.html", "lesson-1.html", "write.html"} { // all lessons use the same scripts
@@ -82,8 +82,8 @@ func testOfflineAfterEachPage(t *testing.T, dir string) {
 	}
 }
 
-// The site must recover from a corrupt program in either the HTTP cache or its own offline copy, and then work without
-// the server.
+// The site must recover from a corrupt WebAssembly program in either the HTTP cache or its own offline copy, and then
+// work without the server.
 func testDamagedProgram(t *testing.T, dir string) {
 	host := &staticHost{dir: dir}
 	host.isUploading.Store(true)
@@ -136,7 +136,8 @@ func (p *tab) awaitOfflineCopy() {
 	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
 }
 
-// The offline copy must stand in for a broken or unresponsive server, but not hide a login or a deliberate refusal.
+// The offline copy must stand in for a broken or unresponsive server. It must not hide a 403 or 404, which may be a
+// login page or a deliberate refusal.
 func testCopyReplacesFailingServer(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	p := openSite(t, startBrowser(t), host.secure+"play.html")

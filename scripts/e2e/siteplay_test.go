@@ -124,7 +124,8 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	}
 }
 
-// A viewer may pause to read about a fault, so an election's notes must not replace that headline unless the viewer steps.
+// While isFullSpeed is set, notes about an election don't replace a fault's headline. A viewer may pause to read that
+// headline, so pausing must leave the flag set, whereas stepping must clear it.
 func testPauseKeepsHeadline(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/play.html?ledger=raft")

@@ -58,7 +58,8 @@ func (p *tab) stepUntil(what string) {
 	}
 }
 
-// Typing a slide's command must play the slide and be recorded as Next, so that "Resume the lesson" doesn't discard it.
+// Typing a slide's command must play the slide and be recorded as a click on Next, so that "Resume the lesson" doesn't
+// discard it.
 func testTypedStep(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-10.html")

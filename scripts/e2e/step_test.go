@@ -22,12 +22,12 @@ import (
 	"parking/scripts"
 )
 
-// In a terminal, Enter must skip the pause that a session leaves for reading. The first session must end by suggesting
-// what to do next.
+// In a terminal, Enter must skip the pause that a session leaves for reading. The introductory session must end by
+// suggesting what to do next.
 func TestReaderSkipsPause(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), show.FirstSession+scripts.Ext)
-	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n" // too long a pause for await to sit out
+	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n" // its reading pause outlasts await's timeout
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -90,8 +90,8 @@ func TestInterruptDuringStep(t *testing.T) {
 	}
 }
 
-// With --step, key presses must not be echoed into the transcript, and the terminal's settings must be restored however
-// the demo exits.
+// With --step, key presses must not be echoed into the transcript. The terminal's settings must be restored on exit,
+// even after Ctrl-C or SIGQUIT.
 func TestStepsAtATerminal(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux lets the test read a terminal after its session has ended")

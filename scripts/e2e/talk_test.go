@@ -60,7 +60,7 @@ func TestFilesAndAdviceAfterTalk(t *testing.T) {
 		{"gary> read", "error:"},
 		{"read", "crdt on harry"},
 	} {
-		await("arry> ") // larry or harry
+		await("arry> ") // matches both larry's and harry's prompt
 		if _, err := io.WriteString(keyboard, c.line+"\r"); err != nil {
 			t.Fatal(err)
 		}

@@ -246,7 +246,8 @@ func (u *upgrade) wantTeamwork() {
 		if u.ledger == node.RaftLedger {
 			continue
 		}
-		testkit.Await(u.t, "gossip brings an entry of "+name+" to both other nodes", func() bool { // retry if a pull won
+		// A pull may deliver the entry before gossip does, so keep trying new ones.
+		testkit.Await(u.t, "gossip brings an entry of "+name+" to both other nodes", func() bool {
 			plate, err := u.enter(name, "track_entry PLATE 1")
 			u.check(err)
 			for _, other := range upgradeNames {
