@@ -139,7 +139,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		s.exchange()
 		verdict("kept", "n1 n2 n3 n4 n5 n6", "", "")
 		for round := range 2 {
-			time.Sleep(time.Second) // a failure is ignored if the process has only just restarted
+			time.Sleep(time.Second) // a view ignores the failure of a process that has only just started
 			last := s.nodes[len(s.nodes)-1]
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))

@@ -22,7 +22,7 @@ func TestEventsAreRecorded(t *testing.T) {
 	a.OpenHistory(bus)
 	var want []history.Record
 	record := func(r history.Record) {
-		r.Last = max(r.First, r.Last) // a single number is a range of one
+		r.Last = max(r.First, r.Last) // a single sequence number is stored as a range
 		want = append(want, r)
 	}
 	apply := func(c lot.Change) { bus.Applied.Emit(event.Applied{Changes: []lot.Change{c}}) }

@@ -31,7 +31,8 @@ func readReport(node string, parts ...*wire.Testimony) (verdict.NodeState, []str
 	return r.NodeState, r.segments(), nil
 }
 
-// Whatever a peer sends, decoding must either fail or yield valid values, and must retain only the history bytes received.
+// Whatever a peer sends, decoding its report must either fail or yield valid values, and must keep no more history than
+// it received.
 func FuzzReport(f *testing.F) {
 	join := func(parts ...*wire.Testimony) (all []byte) {
 		for _, t := range parts {
@@ -103,7 +104,7 @@ func FuzzReport(f *testing.F) {
 	})
 }
 
-// Each case changes one field of a valid report.
+// A report with an invalid field must be rejected. Each case changes one field of a valid report.
 func TestInvalidReportsAreRefused(t *testing.T) {
 	valid := func() *wire.Testimony {
 		return &wire.Testimony{

@@ -55,7 +55,7 @@ type node struct {
 	refuse func(*wire.TestifyRequest) error // if it returns an error, the request fails with it
 }
 
-// change runs f with n.mu held.
+// change runs f with n.mu held, because the node's server reads the same fields concurrently.
 func (n *node) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -218,7 +218,8 @@ func (s *session) epoch(g lot.GateID) (epoch uint64) {
 	return epoch
 }
 
-// record applies r on n. For a single movement, it also emits the reply to the command.
+// record applies r to n's ledger. If r is a single entry or exit, it also emits the Command event that a user's command
+// would.
 func (s *session) record(n *node, r lot.Request) {
 	start, stamp := time.Now(), n.Ledger.Clock()
 	time.Sleep(time.Millisecond)

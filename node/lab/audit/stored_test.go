@@ -17,8 +17,8 @@ import (
 	"parking/node/member"
 )
 
-// A machine's archive mixes histories from several sessions. A verdict must pick out its own session's, including those
-// linked to it only through other dead processes.
+// A machine's archive holds histories from several sessions. A verdict must use exactly those of its own session, even
+// if a process was known only to other dead processes.
 func TestStoredHistoriesOfSession(t *testing.T) {
 	inSession(t, 2, func(t *testing.T, s *session) {
 		host := func(name string) lot.Host { return lot.Host{Node: name, Incarnation: 1} }
@@ -86,7 +86,7 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 }
 
 // Under Raft, the survivors may commit a dead process's last requests. A verdict must add those changes to that
-// process's history and to no other. Under CRDT, it must add nothing.
+// process's history and to no other. With the CRDT ledger, it must add nothing.
 func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 	for _, kind := range []string{"raft", replica.DefaultLedger} {
 		synctest.Test(t, func(t *testing.T) {
@@ -127,7 +127,7 @@ func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 	}
 }
 
-// A history must be left alone if its process is still running, or if it is damaged or truncated.
+// A verdict must not add changes to a history that is damaged or truncated, or whose process is still running.
 func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSession(t, "raft", 1)
@@ -137,7 +137,7 @@ func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 		if !ok {
 			t.Fatal("the history cannot be read")
 		}
-		s.enter(n, "A") // not in recorded
+		s.enter(n, "A") // the history read above is missing this change
 		for _, c := range []struct {
 			running, damaged bool
 			missing, added   int
@@ -209,7 +209,7 @@ func TestArchiveFails(t *testing.T) {
 			if n.History != nil {
 				t.Error("the node has a history")
 			}
-			want := 2 // n1's, and n3's from the archive
+			want := 2 // histories: n1's, plus n3's from the archive
 			if archive == nil {
 				want = 1
 			}

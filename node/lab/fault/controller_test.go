@@ -158,7 +158,7 @@ func TestPauses(t *testing.T) {
 	})
 }
 
-// A neighbour must be able to resume gary after the node that paused it dies.
+// If the node that paused gary dies, another node on the same host must still be able to resume gary.
 func TestResumeAfterDeathOfPausingNode(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		_, err := nodes[0].Pause(t.Context(), "gary", 0, "pause gary")

@@ -35,10 +35,10 @@ type lab struct {
 
 	mu        sync.Mutex
 	nodes     []*node
-	exchanges int      // Faults RPCs served
+	exchanges int      // number of Faults RPCs served
 	signals   []string // signals sent, as "stop NAME" or "continue NAME"
 
-	signalErr, listErr error // injected errors for signal and neighbours
+	signalErr, listErr error // if set, returned by lab.signal and node.neighbours respectively
 }
 
 type node struct {

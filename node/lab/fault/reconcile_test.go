@@ -43,8 +43,8 @@ func handleOld[Request, Reply any](n *node, to map[string]http.Handler, path str
 	})
 }
 
-// A node running an old release must catch up on missed faults and heals. It can't support --keep, and its own heals
-// must spread even if they reach only one node.
+// A node running an old release must catch up on the faults and heals that it missed, and its own heals must spread
+// even if they reach only one node. It doesn't support --keep, so such a fault must be refused.
 func TestNodeOfRelease(t *testing.T) {
 	inLab(t, "larry gary old", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary, old := nodes[0], nodes[1], nodes[2]
@@ -134,7 +134,7 @@ func TestForgottenNodeLearnsOfHeal(t *testing.T) {
 	})
 }
 
-// A member that appears after a heal must be sent the tombstone without asking for it.
+// A member that appears after a heal must be sent the healed fault's tombstone without asking for it.
 func TestNewMemberGetsTombstones(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(t.Context(), [][]string{{"gary"}}, "isolate gary")
@@ -170,7 +170,8 @@ func (n *node) records() []*wire.KnownFaults_Record {
 	return reply.Msg.GetKnown().GetRecords()
 }
 
-// Healing must resume only the selected nodes, no matter who paused them.
+// Mend must resume a stopped node only if the selection includes it. Here harry is stopped from outside, not by a
+// "pause" command.
 func TestMendResumesOnlySelected(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		for _, c := range []struct {

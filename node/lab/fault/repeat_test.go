@@ -62,7 +62,7 @@ func TestSignalsFail(t *testing.T) {
 	})
 }
 
-// To pause itself, a node needs a neighbour that accepts faults.
+// A node must pause itself only if another node on its host accepts faults, and so can resume it.
 func TestPauseNeedsHelper(t *testing.T) {
 	inLab(t, "larry! gary harry far@", func(t *testing.T, l *lab, nodes []*node) {
 		isolated, err := nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
@@ -72,7 +72,7 @@ func TestPauseNeedsHelper(t *testing.T) {
 		l.want("signals", l.signals, "[stop gary continue gary]")
 		_, err = nodes[3].Pause(t.Context(), "far", time.Second, "pause far 1s")
 		l.wantRefusal(err, "cannot pause far: no other node on its host could resume it")
-		l.change(func() { nodes[2].status = member.Failed }) // as if behind a partition
+		l.change(func() { nodes[2].status = member.Failed }) // harry still runs, as if behind a partition
 		_, err = nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
 		l.wantNoError(err)
 		l.sleep(3 * time.Second)

@@ -20,7 +20,7 @@ import (
 	"parking/node/member"
 )
 
-// A pair is two hosts in virtual time, of which only larry applies faults.
+// A pair holds two simulated hosts, larry and gary. Only larry's transport applies faults.
 type pair struct {
 	larry  *fault.Transport
 	gary   *simnet.Host

@@ -8,8 +8,8 @@ import (
 	"parking/lot"
 )
 
-// New records must be Member records whose text begins with "alive". Release 1d11378 treats an unknown kind of record
-// as damage, and any other status as a dead member.
+// Extensions to the format must be stored as Member records whose text begins with "alive". Release 1d11378 treats an
+// unknown kind of record as damage, and any other status as a dead member.
 func TestEarlierReleasesIgnoreNewRecords(t *testing.T) {
 	want := lot.ChangeID{Host: lot.Host{Node: "larry", Incarnation: 7}, Seq: 12}
 	loaded := LoadedEntry(time.Now(), want, "A is 1")

@@ -19,7 +19,8 @@ import (
 // firstSegment is the file name of larry's first segment in cluster g.
 var firstSegment = NewDir("", "g").segmentPath(larry, 0)
 
-// On CIFS and FUSE, any system call may fail with EINTR and must be retried. Here each one fails once.
+// CIFS and FUSE may interrupt any system call, so the log must retry on EINTR. Here each flock, mmap and fstatfs call
+// fails once.
 func TestInterruptedCalls(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"flock", "mmap", "fstatfs"}, Error: "EINTR", When: "1+2", Files: []string{firstSegment}}
 	fulldisk.Inject(t, fault, func(dir string) {
@@ -61,8 +62,8 @@ func TestMappingRefused(t *testing.T) {
 	})
 }
 
-// checkStoppedLog writes two records, calls stop, and writes three more. stop must make writes to the log's memory
-// fault. The log must count the three as missing, and its files must still show a loss after Close.
+// checkStoppedLog writes two records, calls stop, and writes three more. After stop, writing to the log's mapping must cause
+// a memory fault. The log must count the three records as missing, and its files must still show a loss after Close.
 func checkStoppedLog(t *testing.T, dir string, stop func(*Log)) {
 	t.Helper()
 	archive := NewDir(dir, "g")
@@ -107,8 +108,8 @@ func TestFullBtrfs(t *testing.T) {
 	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) { checkStoppedLog(t, d.Dir, func(*Log) { d.Fill() }) })
 }
 
-// Writing to read-only memory faults just as it does on a full btrfs. The log must survive whether a record or a
-// heartbeat faults first.
+// Writing to a read-only mapping causes a memory fault, just like writing to a full btrfs. The log must survive it,
+// whether the first write to fail is a record or a heartbeat.
 func TestWritesFault(t *testing.T) {
 	for _, first := range []func(*Log){func(*Log) {}, (*Log).Heartbeat} {
 		checkStoppedLog(t, t.TempDir(), func(l *Log) {
@@ -120,7 +121,8 @@ func TestWritesFault(t *testing.T) {
 	}
 }
 
-// If another program truncates the file, even reads fault. The log must report damage rather than crash.
+// If another program truncates the file, even reading the mapping causes a memory fault. The log must report damage
+// rather than crash.
 func TestSegmentShortenedFromOutside(t *testing.T) {
 	archive := newDir(t)
 	l, err := NewLog(archive, larry, "crdt")

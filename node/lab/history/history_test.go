@@ -79,7 +79,7 @@ func TestFormatIsStable(t *testing.T) {
 	if !h.LastSeen.Equal(timeAt(20)) {
 		t.Errorf("reading the released segment: LastSeen = %v, want %v", h.LastSeen, timeAt(20))
 	}
-	identicalTimes := cmp.Comparer(func(a, b time.Time) bool { return reflect.DeepEqual(a, b) }) // Equal ignores the location
+	identicalTimes := cmp.Comparer(func(a, b time.Time) bool { return reflect.DeepEqual(a, b) }) // Time.Equal ignores the location
 	if diff := cmp.Diff(samples(), records(h), identicalTimes); diff != "" {
 		t.Errorf("reading the released segment: records mismatch (-want +got):\n%s", diff)
 	}
@@ -93,7 +93,7 @@ func TestFormatIsStable(t *testing.T) {
 	}
 }
 
-// Repeated reads of the same state must be coalesced into one record, that of the read that began last.
+// Repeated reads of the same state must be coalesced into a single record, which describes the read that began last.
 func TestManyReadsAreOneRecord(t *testing.T) {
 	l, err := NewLog(newDir(t), larry, "raft")
 	if err != nil {
@@ -262,7 +262,7 @@ func TestLongLogDropsItsOldestSegment(t *testing.T) {
 			seen = r.Last
 		}
 	}
-	if all := own + uint64(h.Missing); all < n || all > n+10 || seen != 41 { // each segment adds a record
+	if all := own + uint64(h.Missing); all < n || all > n+10 || seen != 41 { // n+10 allows for the segments' checkpoint records
 		t.Errorf("%d own and %d cut of %d; of gary's seen %d", own, h.Missing, n, seen)
 	}
 }

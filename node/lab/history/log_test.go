@@ -265,7 +265,7 @@ func TestDirWithManyFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 5 {
-			l.Restart() // starts two segments
+			l.Restart() // each restart starts two new segments
 		}
 		l.Add(Record{Kind: Ended, Text: "end"})
 		l.Close()

@@ -29,7 +29,7 @@ func TestStallOnEitherClock(t *testing.T) {
 	}{
 		"the host has slept":                   {time.Hour, 0, 2},
 		"the clock was set back during a stop": {-time.Hour, time.Minute, 2},
-		"the clock was set back":               {-time.Hour, -time.Minute, 0}, // a minute of slack for a busy machine
+		"the clock was set back":               {-time.Hour, -time.Minute, 0}, // the minute is slack for a busy machine
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, err := NewLog(new(Memory), larry, "crdt")

@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// Interleaved changes from different authors must collapse into a few runs, which last until newer runs overwrite the
-// ring buffer.
+// Even when several authors' changes arrive interleaved, they must be stored as a few runs of consecutive changes. Each
+// change must be found until newer runs overwrite it in the ring buffer.
 func TestArrivalsKeepLatest(t *testing.T) {
 	var a arrivals
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 2}}

@@ -28,7 +28,7 @@ func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 	})
 }
 
-// deliveries pairs each way a change can arrive with the way that "why" reports.
+// deliveries lists ways in which a remote change can arrive, and how the "why" command labels each one.
 var deliveries = []struct{ way, why event.Way }{
 	{event.Gossip, EventWay}, {event.Fanout, EventWay}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
 }
@@ -100,7 +100,7 @@ func TestAccountOfPlate(t *testing.T) {
 		check(false)
 	}
 
-	// An exit overtakes its entry, which must not count when it arrives.
+	// If an exit overtakes its entry, the late entry must not bring the vehicle back.
 	gary := crdt.New(crdt.NewReplica("gary", 1), 10)
 	entry, exit := gary.Enter(now, "B", 1), gary.Exit(now, "B", 1)
 	for i, m := range []crdt.Mutation{exit, entry} {

@@ -136,7 +136,7 @@ func TestEndsOfNodes(t *testing.T) {
 	}
 }
 
-// The first node must get flags only for non-default settings.
+// A story's first "start" command must include flags only for settings that differ from the defaults.
 func TestFlagsOfFirstNode(t *testing.T) {
 	for _, c := range []struct {
 		ledger string
@@ -218,7 +218,7 @@ func TestLoadedEntries(t *testing.T) {
 	}
 }
 
-// The record limit must apply to all histories combined.
+// The limit of maxRecords must apply to all histories combined, not to each one.
 func TestLimitOfRecords(t *testing.T) {
 	c := newCluster(t)
 	c.start("larry", 0, 100)

@@ -115,7 +115,7 @@ func (n *fakeNode) sets(name string, value int) {
 	n.exchange()
 }
 
-// fails records a failed command.
+// fails records a command that failed with the given code and changed nothing.
 func (n *fakeNode) fails(code lot.Code, command string, p lot.Plate, g lot.GateID) {
 	n.now = n.now.Add(time.Second)
 	n.add(history.Record{Kind: history.Answered, Text: command, Plate: p, Gate: g, Code: code})

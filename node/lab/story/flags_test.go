@@ -8,7 +8,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// A flag must not be repeated, even if one process opened a lot twice or two nodes in the same "start" each opened one.
+// A "start" or "restart" command must not repeat a flag, even if one process created a lot twice, or two nodes that
+// start together each created one.
 func TestFlagsAppearOnce(t *testing.T) {
 	c := newCluster(t)
 	open := func(n *fakeNode, spaces int) {

@@ -25,8 +25,8 @@ func (c *cluster) wantTruncationError() {
 	}
 }
 
-// An old node records only a truncated description of a long fault. The story must be refused unless a newer node
-// recorded the fault's shape.
+// An old node records only a truncated description of a long fault. Write must fail unless a newer node has recorded
+// the fault in full, as a shape.
 func TestLongFaultTypedAtOldNode(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -94,7 +94,7 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 	}
 }
 
-// A story must not await convergence when one node bridges many small sides, because they may never converge.
+// If many small partitions are connected through only one node, they may never converge, so the story must not wait for that.
 func TestBridgedPartition(t *testing.T) {
 	for _, test := range []struct {
 		name      string
@@ -152,7 +152,8 @@ func TestPartitionThatSparesANode(t *testing.T) {
 	}
 }
 
-// A node that quit on another machine took its history with it. The story never starts it, so no command may name it.
+// If a node exited on another machine, its history is unavailable. The story never starts that node, so no command may
+// mention it.
 func TestFaultNamesNodeWithoutHistory(t *testing.T) {
 	for description, want := range map[string]string{
 		"partition larry | gary far --keep": "larry> partition larry | gary --keep",

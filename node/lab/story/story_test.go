@@ -55,7 +55,7 @@ larry> verdict
 `)
 }
 
-// A restart must reuse the data directory if the node recovered its lot from disk, and get a new one otherwise.
+// A story must restart a node with the same data directory if it recovered its lot from disk, and with a new one otherwise.
 func TestRestartsWithData(t *testing.T) {
 	c := newCluster(t)
 	start := func(data string, spaces int) *fakeNode {
@@ -346,7 +346,8 @@ gary> verdict
 `)
 }
 
-// Restarts, gate moves, link faults, pauses and settings must all come out right the second time too.
+// A story must reproduce events that occur more than once. Here restarts, gate moves, link faults, pauses and changes
+// of a setting each occur twice.
 func TestEverythingTwice(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -555,7 +556,8 @@ larry> verdict
 `)
 }
 
-// Two nodes out of five can reach each other but have no quorum, so the story must expect a refusal.
+// Under Raft, two nodes out of five have no quorum even though they reach each other, so the story must expect them to
+// refuse a write.
 func TestMinorityOfTwo(t *testing.T) {
 	c := newCluster(t)
 	c.ledger = "raft"

@@ -172,11 +172,11 @@ func TestNumberOfSeriesIsConstant(t *testing.T) {
 	})
 }
 
-// Serf's and memberlist's metrics are global, so they cover every node in the process.
+// Serf's and memberlist's metrics must be exported. They are global, so they count the activity of every node in the process.
 func TestSerfMetrics(t *testing.T) { // not parallel: it would count other tests' nodes
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry", "gary"}}, func(t *testing.T, all []*meteredNode) {
-		last := all[1] // exports the library metrics of both nodes
+		last := all[1] // exports what Serf and memberlist record for both nodes
 		before := last.scrape(t)
 		for i := range 5 {
 			if _, err := last.TrackEntry(t.Context(), plate(i), 1); err != nil {
@@ -199,13 +199,13 @@ func TestSerfMetrics(t *testing.T) { // not parallel: it would count other tests
 	})
 }
 
-// Serf's and memberlist's sizes and durations must be plausible. A small cluster doesn't send megabyte messages or take
-// a minute over one.
+// The sizes and durations that Serf and memberlist report must be plausible. In a small cluster, the average must not
+// exceed a megabyte or a minute.
 func TestSerfMetricsArePlausible(t *testing.T) { // not parallel: it would count other tests' nodes
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry", "gary", "harry"}}, func(t *testing.T, all []*meteredNode) {
 		time.Sleep(5 * time.Minute) // long enough for memberlist's push-pull
-		last := all[2]              // exports the library metrics of all nodes
+		last := all[2]              // exports what Serf and memberlist record for all nodes
 		families, err := last.Gatherer().Gather()
 		if err != nil {
 			t.Fatal(err)

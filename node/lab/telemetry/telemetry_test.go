@@ -121,7 +121,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 			}
 		}
 		for series, want := range map[string]map[string]float64{
-			"parking_entries_total": {"larry": 4 + 2, "gary": 3, "harry": 3 + 1}, // passages count on the gate's owner
+			"parking_entries_total": {"larry": 4 + 2, "gary": 3, "harry": 3 + 1}, // larry's gates admitted two vehicles
 			"parking_exits_total":   {"larry": 1, "gary": 1, "harry": 2},
 		} {
 			for _, n := range all {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A witness is a fake testing.TB that records whether a probe skipped or failed the test.
+// A witness is a fake testing.TB that records whether a helper such as NeedsProgram skipped or failed the test.
 type witness struct {
 	testing.TB
 	end string

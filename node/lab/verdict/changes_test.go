@@ -29,7 +29,8 @@ func checkContains(t *testing.T, r Report, check, text string) {
 	}
 }
 
-// Each case starts with three nodes. The lot was founded by larry, which runs its only gate.
+// The verdict must detect lost changes, resurrected vehicles and diverged replicas, and classify each as broken,
+// allowed or inconclusive. Every case starts with three nodes and one gate, which runs on larry.
 func TestChanges(t *testing.T) {
 	for _, c := range []struct {
 		name  string

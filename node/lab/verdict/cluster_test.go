@@ -52,7 +52,7 @@ type node struct {
 	hidden       bool             // its history is withheld from the verdict
 	remote       bool             // runs on another machine
 	skew         time.Duration    // how far its clock is ahead at collection time
-	loadedBy     *node            // set for a synthetic author of loaded entries
+	loadedBy     *node            // if this is a saved lot's synthetic author, the node that loaded it
 
 	seq     uint64
 	stamp   uint64
@@ -70,7 +70,7 @@ func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 
 func (w *cluster) start(name string) *node { return w.startAs(name, history.Unhindered) }
 
-// startAs is like start, but under Raft it also records whether the node starts out hindered.
+// startAs is like start, but under Raft it records the node's initial state, either history.Hindered or history.Unhindered.
 func (w *cluster) startAs(name, state string) *node {
 	n := &node{
 		cluster: w, host: lot.Host{Node: name, Incarnation: uint64(len(w.nodes) + 1)},
@@ -228,7 +228,7 @@ func (n *node) sorted() []*mutation {
 	return slices.SortedFunc(maps.Values(n.all), func(a, b *mutation) int { return a.compareRank(b) })
 }
 
-// acknowledge records a successful reply for c, which promised confirmation by need other nodes.
+// acknowledge records that the command which made c succeeded. need is how many other nodes had to confirm the change.
 func (n *node) acknowledge(c *mutation, need int) *mutation {
 	what := "track_entry"
 	if c.Kind == history.Exited {
@@ -309,7 +309,7 @@ func historyOf(t testing.TB, l lot.Host, all ...history.Record) history.History 
 	return h
 }
 
-// withoutFirst returns h with its first n records marked as missing.
+// withoutFirst returns h with its first n records removed and counted as missing.
 func withoutFirst(t testing.TB, h history.History, n int) history.History {
 	t.Helper()
 	var rest []history.Record
@@ -341,7 +341,6 @@ func (n *node) state() NodeState {
 	return s
 }
 
-// entry builds an entry for a NodeState.
 func entry(by lot.Host, seq uint64, p lot.Plate) history.Record {
 	return history.Record{Kind: history.Present, Host: by, First: seq, Plate: p}
 }

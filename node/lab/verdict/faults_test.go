@@ -76,7 +76,7 @@ func TestExplainedTimeEqualsModel(t *testing.T) {
 	}
 }
 
-// A period must be attributed to the fault that explains it best.
+// When the verdict reports an anomaly, it must name the fault that best explains that period of time.
 func TestCauseOfPeriod(t *testing.T) {
 	at := func(second int) time.Time { return time.Unix(int64(1_800_000_000+second), 0) }
 	s := &session{Evidence: Evidence{Now: at(100)}, faults: []period{

@@ -123,7 +123,7 @@ func TestGates(t *testing.T) {
 			l.stopGates(1)
 			n := h.cluster.start("curly")
 			n.hidden = true
-			g.receive(n.makeChange(history.Record{Kind: history.Other})) // stands for its claim to the gate
+			g.receive(n.makeChange(history.Record{Kind: history.Other})) // stands for curly's claim to the gate
 			n.crash()
 			time.Sleep(30 * time.Second)
 			l.merge(g)
@@ -181,7 +181,7 @@ func TestGates(t *testing.T) {
 }
 
 func TestCapacity(t *testing.T) {
-	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // when virtual time starts
+	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // the first minute of synctest's clock
 	enter := func(n *node, all ...lot.Plate) (out []*mutation) {
 		for _, p := range all {
 			out = append(out, n.enter(p))
@@ -193,7 +193,7 @@ func TestCapacity(t *testing.T) {
 			all := enter(l, "A", "B")
 			time.Sleep(time.Second)
 			all = append(all, l.exit("A"))
-			all = append(all, enter(l, "C")...) // at the same instant
+			all = append(all, enter(l, "C")...) // at the same instant as A's exit
 			g.receive(all...)
 			h.receive(all...)
 		}, map[string]Level{"capacity": ""}, Kept, "capacity", []string{"kept: at most 2 of 2 spaces taken"}},

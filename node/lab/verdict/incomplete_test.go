@@ -16,7 +16,7 @@ type lineCase struct {
 	lines        map[string]string
 }
 
-// checkLines plays each case in a lot with two spaces.
+// checkLines runs each case in a lot with two spaces, and checks its outcome and summary lines.
 func checkLines(t *testing.T, all []lineCase) {
 	for _, c := range all {
 		t.Run(c.name, func(t *testing.T) {
@@ -182,10 +182,12 @@ func TestAnswerBeforeSlowVerdict(t *testing.T) {
 	})
 }
 
-// A late recovery must be Inconclusive, not Broken, if there are signs of network, disk or clock trouble.
+// A gate that has no owner, or two, for too long must be judged Inconclusive rather than Broken if there are signs of
+// network, disk or clock trouble.
 func TestDoubts(t *testing.T) {
 	const cannot, slowGary = "; the verdict cannot judge this, because ", "gary may have lacked a majority with fast links and disks"
-	// around passes f a wait function, in which n records two statuses for a member, 30 seconds apart.
+	// around calls f and then waits a minute. During f's wait, which takes 30 seconds, n sees the member's status go
+	// from first to second.
 	around := func(n, about *node, first, second string, f func(wait func())) {
 		f(func() {
 			n.note(about, first)
@@ -230,7 +232,8 @@ func TestDoubts(t *testing.T) {
 	})
 }
 
-// A newcomer doesn't restore a lost quorum, so an ownerless gate stays excused. The excuse must end once the quorum is back.
+// A node that joins after Raft has lost its quorum doesn't restore it, so a gate without an owner is still allowed.
+// Once the quorum is back, the verdict must stop excusing that gap.
 func TestNewcomerWithoutMajority(t *testing.T) {
 	// gapAfter kills two of three voters, starts a newcomer and calls next. The gate stays down for another 30 seconds.
 	gapAfter := func(next func(w *cluster, moe *node)) func(w *cluster, l, g, h *node) {
@@ -259,7 +262,7 @@ func TestNewcomerWithoutMajority(t *testing.T) {
 
 // A check's summary line must cover the whole session, not just its worst episode.
 func TestLinesSumUp(t *testing.T) {
-	// splitDuring makes n a second owner of larry's gates for the duration of a fault.
+	// splitDuring injects a fault, during which n runs the given gates although larry runs them too.
 	splitDuring := func(n *node, id uint64, fault string, seconds time.Duration, gates ...lot.GateID) {
 		n.injectFault(id, fault)
 		n.startGates(gates...)

@@ -66,7 +66,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 		{"a user sets fewer spaces than there are vehicles", func(_ *cluster, l, g, h *node) {
 			l.spread("A", g, h)
 			l.spread("B", g, h)
-			one := l.set("spaces", 1, false) // at the same moment
+			one := l.set("spaces", 1, false) // at the same instant as the entries
 			g.receive(one)
 			h.receive(one)
 			time.Sleep(time.Second)

@@ -50,7 +50,7 @@ func TestEachNeededFieldIsChecked(t *testing.T) {
 			t.Errorf("gary sent %s about moe: %v", e.Kind, e.check(gary))
 		}
 	}
-	for _, turn := range []string{TurnPaused, TurnResumed} { // only these may be about another node
+	for _, turn := range []string{TurnPaused, TurnResumed} { // the only events that may be about another node
 		if err := (&Event{Kind: KindLife, Node: "moe", Turn: turn}).check(gary); err != nil {
 			t.Errorf("moe %s: %v", turn, err)
 		}

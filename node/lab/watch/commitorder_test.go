@@ -18,7 +18,8 @@ func TestCommitsPrecedeTheirEffects(t *testing.T) {
 		"snapshot": {Kind: KindSnapshot},
 		"gate":     {Kind: KindGate},
 	}
-	// Events are reported a millisecond apart, and "|" ends a batch.
+	// Each key lists events as reported, a millisecond apart, with "|" ending a batch. Its value gives the expected
+	// order and times.
 	for reported, want := range map[string]string{
 		"log change gate merge log log": "log@1 log@2 change@2 gate@3 merge@4 log@6",
 		"change log merge log":          "log@1 change@1 log@3 merge@3",

@@ -10,8 +10,8 @@ import (
 	"parking/lot"
 )
 
-// Content must depend on the vehicles and the number of spaces, but not on gates. Snapshots and change events must
-// agree on it.
+// The Content digest must depend on the vehicles and the number of spaces, but not on gates. Snapshots and change
+// events must agree on it.
 func TestContentIgnoresGates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")

@@ -121,7 +121,8 @@ func TestStepsBecomeEvents(t *testing.T) {
 	check(want)
 }
 
-// The page must get a limited number of Raft log entries, and of changes per entry, but each entry's full count.
+// Both the list of Raft log entries and each entry's list of changes must be capped. An entry must still report its
+// total number of changes.
 func TestLogEntriesAreLimited(t *testing.T) {
 	request := lot.Request{
 		Movements: []lot.Movement{{Plate: "A", Gate: 1}, {Plate: "B", Gate: 2, Out: true}},

@@ -33,8 +33,8 @@ func wantDetails(t *testing.T, when string, events []*Event, want bool) {
 	}
 }
 
-// A node must collect details only while a reader wants them or the slide has a subject. An older node always sends
-// them, so the hub must filter them out.
+// A node must collect details (message copies and the Raft log's tail) only while a reader wants them or the current
+// slide has a Subject. An older node always sends them, so the hub must filter them out.
 func TestDetailsOnlyOnDemand(t *testing.T) {
 	for _, isOld := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -51,7 +51,8 @@ func TestEffectsFromOldNodes(t *testing.T) {
 	}
 }
 
-// If an old history doesn't say who was on which side, the past must show only the links known to be still cut.
+// If an old history abbreviates a partition's sides, the replayed fault must show only the links that are known to be
+// still cut.
 func TestPastOfAbbreviatedPartition(t *testing.T) {
 	for _, want := range [][]string{nil, {"a>b", "b>a"}} {
 		var all []*Event

@@ -191,7 +191,8 @@ func TestMergerReleasesEarly(t *testing.T) {
 	}
 }
 
-// The merger must deduplicate up to maxFaults faults, and then start over.
+// The merger must recognize repeated reports of up to maxFaults faults. Beyond that, it must forget them all, to bound
+// its memory.
 func TestMergerRemembersFaults(t *testing.T) {
 	m := testMerger()
 	learn := func(id int) (isNew bool) { return m.recordFault(FaultID(id), 2) }

@@ -69,7 +69,8 @@ func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 	return all
 }
 
-// The past must be capped at maxPast events, with everything earlier folded into the leading snapshot.
+// At most maxPast events may be replayed from the histories. Everything earlier must be folded into the snapshot that
+// precedes them.
 func TestPastIsLimited(t *testing.T) {
 	const nodes = 3
 	for _, vehicles := range []int{10, maxPast + 500} {
@@ -101,8 +102,8 @@ func TestPastIsLimited(t *testing.T) {
 	}
 }
 
-// Several nodes record the same fault, without its links. The past must show it once, with the links filled in, and say
-// why a gate moved.
+// Several nodes record the same fault, without its links. The replay must show it once, with the links filled in, and
+// say why a gate moved.
 func TestPastCompletesEvents(t *testing.T) {
 	at := Millis(0)
 	event := func(node string, e Event) *Event {
@@ -143,7 +144,7 @@ func TestPastCompletesEvents(t *testing.T) {
 	}
 }
 
-// Replay must tolerate impossible records from a broken node.
+// A broken node may send impossible records. The replay must still produce valid events, in time order.
 func TestPastOfMalformedHistories(t *testing.T) {
 	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 1}, {Node: "gary", Incarnation: 2}, {Node: "moe"}}
@@ -190,8 +191,8 @@ func TestPastOfRestart(t *testing.T) {
 	}
 }
 
-// A reader must get the past and then the live log, in time order. Events covered by the log's first snapshot must
-// appear only once. Once that snapshot is evicted, the past goes with it.
+// A reader must get the events replayed from histories (the past) and then the live log, in time order. Events covered
+// by the log's first snapshot must appear only once. When that snapshot is evicted, the past must go with it.
 func TestReadersOfPast(t *testing.T) {
 	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))

@@ -92,15 +92,15 @@ func TestLatestEntriesEqualModel(t *testing.T) {
 	}
 }
 
-// A batch must list its steps individually up to maxListed steps or maxChanges changes, and aggregate them all beyond
-// that. Aggregation must not carry over to the next batch.
+// A batch must list its steps (Applied events) individually up to maxListed steps or maxChanges changes, and aggregate
+// them all beyond that. Aggregation must not carry over to the next batch.
 func TestBatchIsLimited(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())
 	defer stop()
 	for _, test := range []struct {
-		steps, changes int // changes is per step
+		steps, changes int // the number of steps, and of changes in each
 		isAggregated   bool
 	}{{maxListed, 1, false}, {maxListed + 1, 1, true}, {1, maxChanges, false}, {1, maxChanges + 1, true}, {2, maxChanges / 2, false}, {2, maxChanges/2 + 1, true}} {
 		for _, way := range []event.Way{event.Own, event.Pull} {
@@ -167,8 +167,8 @@ func TestBatchIsLimited(t *testing.T) {
 	}
 }
 
-// A batch must list at most maxListed events of each kind. Excess commands leave it incomplete, which calls for a
-// snapshot. Excess refusals are counted in one final event.
+// A batch must list at most maxListed events of each kind. If it drops commands, it must be marked incomplete, so that
+// a snapshot follows. Excess refusals must be counted in one extra event instead.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())

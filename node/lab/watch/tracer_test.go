@@ -127,8 +127,8 @@ func TestNobodyFollows(t *testing.T) {
 	})
 }
 
-// A tracer must report up to maxListed steps per flush individually. Beyond that, it must only count them, and send a
-// snapshot once the burst is over.
+// A tracer must report up to maxListed ledger updates per flush individually. Beyond that, it must only summarize them,
+// and send a snapshot once the burst is over.
 func TestFold(t *testing.T) {
 	for _, steps := range []int{maxListed, maxListed + 1} {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
@@ -162,8 +162,8 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// Snapshots of a large lot are expensive. After each one, the tracer must pause for snapshotPauseFactor times as long
-// as it took, even under constant change.
+// Snapshots of a large lot are expensive. Even under constant change, the tracer must wait snapshotPauseFactor times as
+// long as one took before taking the next.
 func TestSnapshotsPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")

@@ -15,7 +15,7 @@ import (
 
 var writer = lot.Host{Node: "larry", Incarnation: 1}
 
-// stored returns a history of the records after encoding, which truncates long text.
+// stored returns the records as a history. They pass through the encoder, which truncates long text.
 func stored(records ...history.Record) []history.History {
 	h := history.History{Host: writer}
 	h.Records.Add(records)
