@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The gates' share of a leave is read last, so it may include a gate that started after the nodes were seen to agree.
-// The total must then cover it.
+// The time of the last gate move is read after the nodes agree, so it may be later than their agreement. The total
+// recovery time must then include it.
 func TestFailoverLatencies(t *testing.T) {
 	const (
 		answered = "leave until another node answers an entry"

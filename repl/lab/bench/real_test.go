@@ -262,7 +262,8 @@ func TestReportAfterInterruption(t *testing.T) {
 		r, err = Run(ctx, cfg, ignoreResult)
 		ended <- err
 	}()
-	// An entry counts only once every node has reported it. Nodes report every flushInterval, or later if busy.
+	// Wait for plenty of entries. One is measured only after every node has reported it, which nodes do every
+	// flushInterval, or later if busy.
 	for _, e := range awaitNodes(t, cfg, 3) {
 		awaitEntries(t, e, 600)
 	}
@@ -438,7 +439,7 @@ func TestRunningClusterLosesNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = group.Close(t.Context(), clusterTimeout) }() // fails because of the killed node
+	defer func() { _ = group.Close(t.Context(), clusterTimeout) }()
 	if _, err := group.Start(t.Context(), []string{"ann", "bob"}, []string{"--spaces", "20"}); err != nil {
 		t.Fatal(err)
 	}

@@ -25,10 +25,10 @@ func setQuota(t *testing.T, limit string) {
 
 func TestCPULimit(t *testing.T) {
 	const half, two, unlimited = "50000 100000\n", "20000 10000\n", "max 100000\n"
-	type quotas map[string]string // cpu.max by cgroup
+	type quotas map[string]string // contents of cpu.max, by cgroup
 	for _, c := range []struct {
 		name   string
-		self   string // /proc/self/cgroup
+		self   string // contents of /proc/self/cgroup
 		quotas quotas
 		want   float64
 	}{
@@ -69,9 +69,10 @@ func TestCores(t *testing.T) {
 	}
 }
 
-// This test burns real CPU time against a virtual clock, so the machine's speed doesn't matter.
+// A run that uses up its CPU quota must get a note, unless it is too short to measure. The test burns real CPU time
+// against a virtual clock, so the machine's speed doesn't matter.
 func TestSaturationNote(t *testing.T) {
-	setQuota(t, "2000 100000") // 20 ms per second
+	setQuota(t, "2000 100000") // 20 ms of CPU time per second
 	for elapsed, want := range map[time.Duration]int{time.Second: 1, time.Hour: 0, 10 * time.Millisecond: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			tr := &trial{cluster: &cluster{}, Result: &Result{}, cfg: &Config{}}
@@ -91,7 +92,7 @@ func TestSaturationNote(t *testing.T) {
 
 func TestOnlyOpenLoopsReportSaturation(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
-	setQuota(t, "1 100000") // any work exceeds this
+	setQuota(t, "1 100000") // any work exceeds this quota
 	cfg := smallConfig(t, "convergence", "freeze", "gates", "throughput")
 	cfg.Duration = 600 * time.Millisecond
 	r, err := Run(t.Context(), cfg, ignoreResult)

@@ -210,7 +210,7 @@ func TestEndsOfNodes(t *testing.T) {
 	}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	for range 50 { // Wait must prefer an exit to a done ctx, or Close would blame this node
+	for range 50 { // select is random, but Wait must prefer the exit, or Close would blame nodes that left in time
 		if err := input.Wait(ended); err != nil {
 			t.Fatalf("a node that has ended: %v", err)
 		}
