@@ -413,8 +413,8 @@ func TestWholeStateReachesDisk(t *testing.T) {
 	})
 }
 
-// Each directory in testdata/data has the files of two nodes in one version of the format.
-// All later versions must open these files. Never change them.
+// Each directory in testdata/data holds two nodes' files in one version of the format. Every later version must be able
+// to open them, so never change them.
 //
 //go:embed testdata/data
 var oldData embed.FS

@@ -13,10 +13,10 @@ import (
 	"parking/node/disk"
 )
 
-// Each directory testdata/releases/COMMIT/LEDGER/END has the data directories that three processes of a release have
-// written, without the zeros at the end of the segments, and their last answer to read. In "killed", all nodes died at
-// once, before their first snapshot. In "left", the first node has a snapshot, the others have received the whole lot, and
-// all left one after the other. Never change the files.
+// Each testdata/releases/COMMIT/LEDGER/END holds the data directories of three nodes running that release, and their
+// last answer to "read". Trailing zeros are trimmed from the segments. Never change these files. END is one of:
+//   - killed: all three died together, before their first snapshot.
+//   - left: the first has a snapshot, the others received the whole lot, and they left in turn.
 //
 //go:embed testdata/releases
 var releasedData embed.FS

@@ -69,7 +69,7 @@ type tab struct {
 	errors   []string // console errors and uncaught exceptions
 }
 
-// pageScript observes a live page. It runs before the page's own scripts.
+// pageScript instruments the live page. It runs before the page's own scripts.
 //
 //go:embed testdata/page.js
 var pageScript string

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// A saved lot looks like this. If this text has to change, the format needs a new version.
+// exampleLot pins the format of a saved lot. Changing it requires a new format version.
 //
 //go:embed testdata/example.json
 var exampleLot string
