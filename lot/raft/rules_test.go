@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// While the members are isolated in turn, every request must get exactly one answer and leave no state behind.
+// While the members are repeatedly isolated in turn, every request must get exactly one answer and leave no state behind.
 func TestRequestsLeaveNothing(t *testing.T) {
 	play(t, 5, func(w *world) {
 		w.startGroup(5)

@@ -143,7 +143,7 @@ func (s *sim) checkLinks() {
 			}
 			all.Go(func() {
 				got := s.probes.measure(s.get(from), s.get(to), 10*time.Millisecond+3*roundTrip)
-				if roundTrip >= 2*maxDelay && want.isAnswered { // the RPC may fail on links this slow; checkJoin covers them
+				if roundTrip >= 2*maxDelay && want.isAnswered { // the RPC may time out; links this slow are left to checkJoin
 					got.isAnswered = true
 				}
 				packetLeaked := isCut && got.copies > 0

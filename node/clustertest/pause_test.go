@@ -71,7 +71,8 @@ func wantRefusal(t *testing.T, err error, code lot.Code, text string) {
 	}
 }
 
-// A paused node must be marked as failed and lose its gates, and another node must be able to resume it.
+// A paused node must be marked as failed and lose its gates. Any node must be able to resume it, not just the one that
+// paused it.
 func TestPauseAndResume(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -157,7 +158,8 @@ func TestHealEndsPauses(t *testing.T) {
 	})
 }
 
-// A node that leaves must resume the nodes it paused. If it crashes instead, another node on the host must be able to.
+// A node that leaves must resume the nodes it paused. If it crashes instead, any other node on the host must be able to
+// resume them.
 func TestPausesOfDepartedNode(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry", "moe")

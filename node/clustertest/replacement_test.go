@@ -181,7 +181,7 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		epochs := l.gateEpochs()
 		l.appear(c[0])
 		l.mu.Lock()
-		c[0].dead = true // exclude it from the checks below
+		c[0].dead = true // so that cluster-wide checks such as settled ignore it
 		l.mu.Unlock()
 		l.eventually(10*time.Second, "the first larry to report the cause", func() bool {
 			return c[0].countNotices("called larry already") > 0 || len(c[0].done) > 0

@@ -96,7 +96,7 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 			}
 			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
-		stranger.dead = true // exclude it from the checks below
+		stranger.dead = true // so that cluster-wide checks such as settled ignore it
 		names := hostsFile(map[string][]string{
 			"lot.test":     {"10.0.0.9", "2001:db8::1", "10.0.0.2", "10.0.0.1"},
 			"strange.test": {"10.0.0.9", "10.0.0.2"},

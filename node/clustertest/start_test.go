@@ -111,7 +111,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		l.mu.Lock()
 		loner := l.nodes["loner"]
-		loner.dead = true // exclude it from the checks below
+		loner.dead = true // so that cluster-wide checks such as settled ignore it
 		l.mu.Unlock()
 		if n := loner.countAlive(); n != 1 {
 			t.Errorf("the stranger lists %d members, want itself alone", n)

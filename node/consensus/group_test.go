@@ -255,8 +255,8 @@ func entry(plate string) lot.Request {
 	return lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(plate), Gate: 12}}}
 }
 
-// As each node in turn is cut off, it must refuse writes while the majority stays available. After the heal, it must
-// have every acknowledged write.
+// Each time a node is cut off, it must refuse writes while the majority stays available. After each heal, it must have
+// every acknowledged write.
 func TestNodesAreCutOffInTurn(t *testing.T) {
 	withGroup(t, func(t *testing.T, network *simnet.Network, nodes []*groupNode, _ func()) {
 		for round := range 6 {

@@ -87,8 +87,8 @@ func TestIsFromUser(t *testing.T) {
 	}
 }
 
-// A replica restored from a snapshot must behave exactly like the original from then on. A snapshot must capture the
-// state when it was taken, not when it was encoded, and a malformed one must change nothing.
+// Each time a replica is restored from a snapshot, it must behave exactly like the original from then on. A snapshot
+// must capture the state when it was taken, not when it was encoded, and a malformed one must change nothing.
 func TestSnapshotsKeepWholeState(t *testing.T) {
 	clock := time.UnixMilli(1_800_000_000_000)
 	a, b := newMachine(larry), newMachine(gary)

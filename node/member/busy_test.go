@@ -48,7 +48,7 @@ func newCrowd(t *testing.T, network *simnet.Network, size int) *crowd {
 	return c
 }
 
-// broadcast sends count events, gap apart, from each agent in turn, and returns the last payload.
+// broadcast sends count events in all, gap apart, with the agents taking turns. It returns the last payload.
 func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	for range count {
 		time.Sleep(gap)

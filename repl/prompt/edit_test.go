@@ -249,6 +249,7 @@ func TestNarrowestWindow(t *testing.T) {
 	s.waitReturn(context.Canceled)
 }
 
+// The prompt must survive a very long line.
 func TestLongestLine(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	for range 20 {

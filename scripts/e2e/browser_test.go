@@ -43,7 +43,7 @@ func startBrowser(t testing.TB) context.Context {
 	}
 	testkit.Needs(t, "Chromium (Debian: chromium)", err)
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(testkit.Patience),
-		// Keep both the page and Chromium itself off the network: only 127.0.0.1 resolves.
+		// Keep both the page and Chromium itself off the network: they can reach only 127.0.0.1.
 		chromedp.Flag("host-resolver-rules", "MAP "+plainHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // the sandbox refuses to run as root

@@ -85,7 +85,8 @@ func TestLinksFollowMembers(t *testing.T) {
 	})
 }
 
-// A process that dies must be marked failed immediately, but not one whose streams are merely reopened by Renew.
+// Each time a process dies, it must be marked as failed immediately. Having its streams reopened by Renew must not
+// count as dying.
 func TestBrokenStreams(t *testing.T) {
 	inLab(t, func(l *lab) {
 		for id := uint64(2); id < 5; id++ {

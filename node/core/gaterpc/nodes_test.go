@@ -200,7 +200,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 	})
 }
 
-// When a vehicle passes a remote gate, the reply must bring the change to the caller's replica without a pull. A
+// Each time a vehicle passes a remote gate, the reply must bring the change to the caller's replica without a pull. A
 // refusal must change nothing.
 func TestVehiclesPassGatesOfOtherNode(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
@@ -384,6 +384,7 @@ func TestNodeRefusesToTakeGate(t *testing.T) {
 	})
 }
 
+// Every call to a remote gate must cope with every kind of reply, even a malformed one.
 func TestEachAnswerToEachCall(t *testing.T) {
 	from := crdt.New(crdt.NewReplica("gary", 1), crdt.DefaultLog)
 	for from.Version().Max(from.Self()) < 1000 {

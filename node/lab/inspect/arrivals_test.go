@@ -48,7 +48,7 @@ func TestArrivalsKeepLatest(t *testing.T) {
 	}
 }
 
-// A change's route must report how its first copy arrived, and how many copies were received.
+// Whichever way a change's first copy arrived, its route must say so, and report how many copies were received.
 func TestRoutes(t *testing.T) {
 	moe, bus := newTestLedger("moe")
 	i := newTestInspector(moe, bus)

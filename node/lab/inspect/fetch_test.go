@@ -165,7 +165,7 @@ func (p replicaPeer) Pull(_ context.Context, r *connect.Request[wire.PullRequest
 	return p.Replicator.Answer("larry", r.Msg, stream.Send)
 }
 
-// A diff must find the changes that only one replica holds, without modifying either replica.
+// Successive diffs must find exactly the changes that only one replica holds, without modifying either replica.
 func TestLookFindsDifferences(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	moe, bus := newTestLedger("moe")

@@ -139,8 +139,8 @@ func TestReaderGetsAllLinesInParts(t *testing.T) {
 	}
 }
 
-// If a restarted node responds before the hub notices the old process's death, the page must still get one death
-// followed by one start.
+// Even if a restarted node responds before the hub notices the old process's death, the page must get exactly one death
+// and then one start for each restart.
 func TestHubNoticesLateDeath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		process := func(incarnation uint64) (*testNode, Source, func()) {
