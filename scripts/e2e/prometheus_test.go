@@ -51,16 +51,19 @@ func TestPrometheus(t *testing.T) {
 	}
 
 	p.wantAnswers(t, "metrics after all commands", map[string]float64{
-		`sum(parking_entries_total{cluster="parking"})`:                                                                    11,
-		`sum(parking_entries_total{cluster="other"})`:                                                                      1,
-		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="larry"}`:                         8, // harry's 2 count
-		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="harry"}`:                         0,
-		`sum(parking_vehicles{cluster="parking"})`:                                                                         27, // 9 on each node
-		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="accepted"})`:                                       2,
-		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="refused"})`:                                        1,
-		`sum(parking_refusals_total{cluster="parking",code="present"})`:                                                    1,
-		`sum(parking_refusals_total{cluster="parking",code="absent"})`:                                                     1,
-		`sum(parking_convergence_seconds_count{cluster="parking"})`:                                                        26, // 13 changes, 2 peers
+		`sum(parking_entries_total{cluster="parking"})`: 11,
+		`sum(parking_entries_total{cluster="other"})`:   1,
+		// This includes the two vehicles that harry sent through larry's gates.
+		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="larry"}`: 8,
+		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="harry"}`: 0,
+		// Each of the three nodes counts the same nine vehicles.
+		`sum(parking_vehicles{cluster="parking"})`:                                   27,
+		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="accepted"})`: 2,
+		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="refused"})`:  1,
+		`sum(parking_refusals_total{cluster="parking",code="present"})`:              1,
+		`sum(parking_refusals_total{cluster="parking",code="absent"})`:               1,
+		// Each of the 13 changes is counted on the two other nodes.
+		`sum(parking_convergence_seconds_count{cluster="parking"})`:                                                        26,
 		`sum(parking_convergence_seconds_count{cluster="other"})`:                                                          0,
 		`min(parking_members{cluster="parking",state="alive"})`:                                                            3,
 		`sum(parking_gates_here{cluster="parking"})`:                                                                       4,
