@@ -11,7 +11,7 @@ import (
 	"parking/node/member"
 )
 
-// When a node with a disk has no quorum, its error must distinguish voters that have exited from those that are only
+// When a Raft node with a disk loses its quorum, its error must say whether the missing voters have exited or are only
 // unreachable.
 func TestRefusalNamesMissingVoters(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {

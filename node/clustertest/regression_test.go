@@ -61,8 +61,8 @@ func TestGatesShareOneCount(t *testing.T) {
 	})
 }
 
-// An unknown gate, an absent vehicle and a duplicate entry must each return the right error, even from a gate on
-// another node. A refused duplicate must leave the original entry unchanged.
+// A request with an unknown gate, an absent vehicle or a duplicate plate must return the right error, even if the gate
+// runs on another node. A refused duplicate must leave the original entry unchanged.
 func TestRefusalsReachTheCaller(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -120,7 +120,7 @@ func TestWrongClockKeepsCausality(t *testing.T) {
 						t.Errorf("%s reads %v, want %v, the time of gary's clock", n.Name(), v.Since, at.Add(off))
 					}
 				}
-				// Each step has seen the previous one, so the later one wins whatever the clocks say.
+				// Replicas converge between steps, so each step must override earlier ones, whatever the clocks say.
 				for i, step := range []func() error{
 					func() error { return larry.SetSpaces(t.Context(), 50) },
 					func() error { return gary.SetSpaces(t.Context(), 60) },

@@ -48,7 +48,7 @@ func (l *lab) appear(n *testNode) {
 	l.vanished = slices.DeleteFunc(l.vanished, func(g *testNode) bool { return g == n })
 }
 
-// cutFromVanished cuts a new host off from the vanished nodes. The caller holds l.mu.
+// cutFromVanished keeps a new host from reaching the nodes passed to vanish. The caller holds l.mu.
 func (l *lab) cutFromVanished(h *simnet.Host) {
 	for _, g := range l.vanished {
 		l.net.Cut(g.host, h)
@@ -63,7 +63,7 @@ func (n *testNode) hasInView(other *testNode) bool {
 }
 
 // When a pod vanishes and restarts at a new address, it must become a working member without waiting for SWIM to
-// declare the old process dead. SWIM's eventual decision must cause no more than a brief flap.
+// declare the old process dead. When SWIM finally does, the pod may be marked as failed for at most a second.
 func TestPodRestartsElsewhere(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		b := configurePods(l)
@@ -129,8 +129,8 @@ func TestPodRestartsElsewhere(t *testing.T) {
 	})
 }
 
-// If a node comes back before SWIM declares it dead, it must regain its name from the node that took it. That node must
-// exit with an explanation, without losing its vehicles.
+// If a second larry takes the name while the first is briefly unreachable, the first must get it back unless SWIM has
+// declared it dead. The second must then exit with an explanation, and the vehicles it recorded must survive.
 func TestSilentNodeRegainsName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		configurePods(l)
@@ -167,8 +167,8 @@ func TestSilentNodeRegainsName(t *testing.T) {
 	})
 }
 
-// If a node comes back after SWIM has declared it dead and another has taken its name, it must report why it can't
-// rejoin, without disturbing the cluster.
+// A node that returns after SWIM has declared it dead may find its name taken. It must report why it can't rejoin,
+// without disturbing the cluster.
 func TestNameLostToAnotherNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		configurePods(l)
@@ -215,7 +215,7 @@ func TestSlowNodeKeepsName(t *testing.T) {
 		configurePods(l)
 		l.cluster("larry", "gary", "harry")
 		l.net.SetDelay(60 * time.Millisecond)
-		for range 10 { // a duplicate that gives up early must not take the name
+		for range 10 { // start a second larry and stop it early; it must never get the name
 			x := l.launch("larry")
 			time.Sleep(time.Duration(300+l.rand.IntN(400)) * time.Millisecond)
 			x.stop()

@@ -10,8 +10,9 @@ import (
 	"parking/node/disk"
 )
 
-// A session's "start" command waits while IsJoining is true. A new node must report that until it has taken over a
-// missing voter's vote, but must not wait for a vote that the leader has reserved for that voter's return.
+// A session's "start" command blocks while IsJoining is true. For a node that replaces a missing voter, IsJoining must
+// stay true until the node becomes a voter. If the leader is reserving that vote for the missing voter's return, the
+// new node must not wait for it.
 func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 	for name, c := range map[string]struct {
 		votersHaveDisks, isPaused bool
@@ -27,7 +28,7 @@ func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
 				d := l.addDisks(node.RaftLedger, 0)
-				var isSlow atomic.Bool // a slow voter leaves time between catching up and being promoted
+				var isSlow atomic.Bool // slowing harry's disk delays the new node's promotion to voter
 				d.byName["harry"] = &disk.Memory{BeforeSync: func() error {
 					if isSlow.Load() {
 						time.Sleep(150 * time.Millisecond)

@@ -52,7 +52,7 @@ func (l *lab) silentAt(port int, ips ...string) (hosts []*simnet.Host) {
 }
 
 // If only one of a host name's addresses responds, a joiner must find it without waiting for the others to time out,
-// wherever it is in the list. Neither the joiner nor its Serf may dial the addresses after that one.
+// wherever it is in the list. Later addresses must not be dialled at all, even by Serf.
 func TestJoinNameWithSeveralAddresses(t *testing.T) {
 	silent := []string{"10.0.0.11", "10.0.0.12", "10.0.0.13", "10.0.0.14", "10.0.0.15"}
 	for place := range len(silent) + 1 {
@@ -84,8 +84,8 @@ func TestJoinNameWithSeveralAddresses(t *testing.T) {
 	}
 }
 
-// A joiner must find the member among a host name's addresses, even if others are dead or have a different cookie. If
-// there is no member, the error must say why.
+// A host name may resolve to dead addresses and to nodes with a different cookie. A joiner must still find the one that
+// is a cluster member, or else report why it couldn't join.
 func TestNameOfMemberAndStrangers(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
@@ -123,7 +123,7 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 	})
 }
 
-// Nodes that all join through one host name, which includes their own addresses, must not mistake themselves for peers.
+// If the --join host name also resolves to a node's own address, the node must not mistake itself for a peer.
 func TestJoinOwnName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
@@ -142,8 +142,8 @@ func TestJoinOwnName(t *testing.T) {
 	})
 }
 
-// If a host name resolves to the node itself and to a node that refuses it, the node must exit rather than bootstrap a
-// cluster alone.
+// If the --join host name resolves only to the joiner itself and to a node with a different cookie, the joiner must
+// exit rather than bootstrap its own cluster.
 func TestJoinOwnNameWithStranger(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		stranger := l.start("moe", withoutDirectory, func(c *node.Config) {
@@ -153,7 +153,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 			}
 			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
-		stranger.dead = true // still running, but not part of the cluster under test
+		stranger.dead = true // so that cluster-wide checks ignore it
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
 		err := l.awaitRefusal(l.launchAt(7946, "gary", joining("lot.test:7946"), names))
 		if !strings.Contains(err.Error(), "the node at lot.test:7946 (10.0.0.2) has another cookie") {
@@ -162,7 +162,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 	})
 }
 
-// loadBalancer distributes dials of addr over nodes, round-robin.
+// A loadBalancer is a transport that redirects dials of addr to each of nodes in turn.
 type loadBalancer struct {
 	member.Transport
 	addr  string

@@ -73,8 +73,8 @@ func TestEventsOfFastRestart(t *testing.T) {
 	})
 }
 
-// If a node restarts on its old port with nothing to join, the members must notice the new process and bring it in. Its
-// settings and gate claims must not override the cluster's, and it may get gates only if they haven't failed over yet.
+// If a node restarts on its old port with no way to find its peers, they must notice the new process and bring it in.
+// It must adopt the cluster's settings, and may get some of its gates back only if they haven't failed over yet.
 func TestRestartWithoutSearch(t *testing.T) {
 	for when, share := range map[string]int{"at once": 2, "after the failover": 0, "much later": 0} {
 		t.Run(when, func(t *testing.T) {
@@ -114,7 +114,7 @@ func TestSecondNodeWithSameName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
 		before := l.gateEpochs()
-		for _, at := range nodes { // including larry itself
+		for _, at := range nodes { // try joining through each member, including the real larry
 			nodes[1].clearEvents()
 			err := l.awaitRefusal(l.launch("larry", func(c *node.Config) {
 				c.Directory = nil
@@ -152,15 +152,15 @@ func TestNameReusedAfterLeave(t *testing.T) {
 	})
 }
 
-// A node that leaves and restarts while gossip is lost and delayed must end up listed as alive everywhere, even though
-// Serf emits no event when a leaving member returns.
+// A node that leaves and restarts on a slow, lossy network must end up listed as alive everywhere, even though Serf
+// emits no event when a member returns while still marked as leaving.
 func TestNameReusedOnBadNetwork(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
 		for range 5 {
 			l.leave("harry")
 			time.Sleep(time.Duration(l.rand.Int64N(int64(3 * time.Second))))
-			if l.rand.IntN(2) == 0 { // the new larry has only ever seen harry as left
+			if l.rand.IntN(2) == 0 { // sometimes restart larry, so that it has never seen harry alive
 				l.crash("larry")
 				l.launchAt(7001, "larry")
 				time.Sleep(time.Duration(l.rand.Int64N(int64(300 * time.Millisecond))))

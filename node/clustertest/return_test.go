@@ -47,8 +47,8 @@ func TestNodesReturnAfterLeave(t *testing.T) {
 	}
 }
 
-// A voter that restarts without --join refuses requests until its peers reconnect. It must serve them from the moment
-// it lists another member.
+// A Raft voter that restarts without --join refuses requests until its peers reconnect. As soon as its member list
+// shows a peer, requests must succeed.
 func TestVoterAnswersAsSoonAsItListsOthers(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger, c.Directory = node.RaftLedger, nil }
@@ -93,7 +93,8 @@ func TestLastNodeFindsRestartedOneBeforeItLeaves(t *testing.T) {
 	})
 }
 
-// Nodes must reconnect after a partition that outlasts Serf's memory of them, even with no --join address to fall back on.
+// Serf forgets failed members after an hour. Nodes must still reconnect after a longer partition, even with no --join
+// address to fall back on.
 func TestSidesMeetAfterHours(t *testing.T) {
 	skipUnderRace(t, "simulates more than an hour")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -102,7 +103,7 @@ func TestSidesMeetAfterHours(t *testing.T) {
 		join := func(c *node.Config) { c.Join = []string{larry.Addr()} }
 		gary, harry := l.start("gary", join), l.start("harry", join)
 		l.settled(10 * time.Second)
-		l.leave("larry") // no --join address works from here on
+		l.leave("larry") // the others' only --join address is now dead
 		l.cut([]string{"gary"}, []string{"harry"})
 		mustEnter(t, gary, "CAR")
 		time.Sleep(65 * time.Minute)

@@ -159,7 +159,8 @@ func TestAliveWhileCutOff(t *testing.T) {
 	})
 }
 
-// If the replica is stuck, the liveness check must fail and say so. Repeated checks must not pile up goroutines.
+// If the replica's lock is never released, the liveness check must fail and blame the replica. Repeated checks must not
+// pile up goroutines.
 func TestStuckReplicaIsNotAlive(t *testing.T) {
 	cfg, host := simcluster.Config(t, simnet.New(1, 0), "larry", 7000)
 	defer host.Shutdown()
@@ -188,7 +189,8 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 		return n.Alive(ctx)
 	}
 	isStuck := func(err error) bool { return err != nil && strings.Contains(err.Error(), "no answer from the replica") }
-	for late := time.Now().Add(30 * time.Second); !isStuck(ask()) && time.Now().Before(late); { // the first check may start late under load
+	// On a busy machine, the first checks may time out before they even reach the replica.
+	for late := time.Now().Add(30 * time.Second); !isStuck(ask()) && time.Now().Before(late); {
 	}
 	before := runtime.NumGoroutine()
 	for range 100 {

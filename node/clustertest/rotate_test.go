@@ -158,7 +158,6 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	}
 }
 
-// acceptedCookies describes the cookies that each live node accepts, for failure messages.
 func (l *lab) acceptedCookies() string {
 	var b strings.Builder
 	for _, n := range l.living() {
@@ -168,8 +167,8 @@ func (l *lab) acceptedCookies() string {
 	return b.String()
 }
 
-// A node that starts with the old cookie must exit with an error that says when it was rotated and what to do. One with
-// the new cookie must be able to join.
+// After a rotation, a node that starts with the old cookie must exit with an error that says when the cookie changed
+// and what to do. A node with the new cookie must be able to join.
 func TestOldCookieIsRefused(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -186,7 +185,7 @@ func TestOldCookieIsRefused(t *testing.T) {
 		if strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v has lines", err)
 		}
-		// With DNS discovery, too, it must exit rather than bootstrap a second cluster.
+		// A node that finds its peers through DNS must also exit, rather than bootstrap a second cluster.
 		b := &fakeDNS{}
 		b.set(nil, nodes[0].Addr(), nodes[1].Addr())
 		if err := l.awaitRefusal(l.launch("later", searchWith(b))); !strings.Contains(err.Error(), "rotated at 2000-") {
@@ -241,8 +240,8 @@ type fullDisk struct{ cookieFile }
 
 func (v *fullDisk) Keep(string) error { return errors.New("no space left on device") }
 
-// If a random cookie turns out to be impossible to save, new nodes can't learn it, so the result must tell the user to
-// rotate again to a cookie of their own.
+// If saving a random cookie fails after the rotation, nobody can give that cookie to new nodes. The result must tell
+// the user to rotate again, to a cookie of their own choosing.
 func TestRandomCookieNotSaved(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Vault = &fullDisk{} }
@@ -289,7 +288,6 @@ func TestRotationWithUnreachableNode(t *testing.T) {
 	})
 }
 
-// Exactly one of several concurrent rotations must succeed, and the others must be refused.
 func TestConcurrentRotations(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

@@ -21,7 +21,6 @@ import (
 // latin1 is a cookie saved by an editor in Latin-1, so it isn't valid UTF-8.
 const latin1 = "sch\xf6n"
 
-// latin1File is a cookie file whose name is not valid UTF-8.
 type latin1File struct{ cookieFile }
 
 func (v *latin1File) Source() string     { return "the file /home/" + latin1 }
@@ -56,8 +55,8 @@ func TestRotateToNonUTF8Cookie(t *testing.T) {
 	})
 }
 
-// Older nodes receive the cookie as a Protobuf string, which must be UTF-8. With one of them in the cluster, rotating
-// to a non-UTF-8 cookie must fail, say why and change nothing.
+// Older versions receive the cookie as a Protobuf string, which must be UTF-8. If any node runs such a version,
+// rotating to a non-UTF-8 cookie must fail, say why and change nothing.
 func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {

@@ -22,7 +22,7 @@ const (
 	scaleIdle    = 15 * time.Second       // length of each sample of idle traffic
 	scaleRepeats = 3                      // how many changes and joins to average over
 
-	scaleIdleRate = 2.5 // packets per second; an idle node's probe and ack stay below this
+	scaleIdleRate = 2.5 // packets per second; a node that only probes and acks sends fewer
 )
 
 // TestScale prints the traffic per node in a large cluster, with the LAN profile and default intervals. It is really a
@@ -47,7 +47,8 @@ func TestScale(t *testing.T) {
 	if !strings.Contains(flag.Lookup("test.run").Value.String(), t.Name()) {
 		t.Skip("a benchmark; run it with -run TestScale")
 	}
-	// Undo the speedups in main_test.go: handshakes must be their real size, and this test is limited by memory.
+	// Undo the speedups in main_test.go. Post-quantum key exchange gives handshakes their real size, and more frequent
+	// garbage collection saves memory.
 	t.Setenv("GODEBUG", "tlsmlkem=1")
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	for _, size := range []int{30, 100, 300} {
@@ -69,7 +70,8 @@ func measureScale(t *testing.T, l *lab, size int) {
 			l.start(name, joining(first.Addr()))
 		}
 		l.settled(testkit.Patience)
-		// With hundreds of nodes, gossip about the joins can outlast scaleQuiet and would be counted as idle traffic.
+		// Wait for the gossip about the joins to die down, or it would count as idle traffic. With hundreds of nodes,
+		// that can take longer than scaleQuiet.
 		for isBusy := true; isBusy; {
 			sent := meter.during(func() { time.Sleep(scaleQuiet) })
 			isBusy = sent.per(scaleQuiet.Seconds()*float64(size)).packets > scaleIdleRate
@@ -77,8 +79,8 @@ func measureScale(t *testing.T, l *lab, size int) {
 	})
 	meter.ignoresLists.Store(true)
 
-	// Idle traffic declines as connections get established, so subtract the mean of samples taken before and after each
-	// action.
+	// An action's cost excludes idle traffic. That declines as connections get established, so costOf samples it before
+	// and after, and subtracts the mean.
 	measureIdle := func() trafficCount { return meter.during(func() { time.Sleep(scaleIdle) }).per(scaleIdle.Seconds()) }
 	idle := measureIdle()
 	latestIdle := idle
@@ -114,13 +116,12 @@ func measureScale(t *testing.T, l *lab, size int) {
 	printRow("one join", join)
 	table.Flush()
 
-	// Each stopping node tries to hand its lot over to all the others, which is cheapest if those calls simply hang.
+	// Freeze the network to make shutdown cheap: each stopping node tries to hand its lot over to all the others.
 	for _, n := range l.living() {
 		n.host.Freeze(true)
 	}
 }
 
-// A trafficCount is an amount of traffic, or a rate.
 type trafficCount struct{ packets, bytes, connections float64 }
 
 // plus returns c + factor*d.
@@ -130,9 +131,8 @@ func (c trafficCount) plus(factor float64, d trafficCount) trafficCount {
 
 func (c trafficCount) per(n float64) trafficCount { return trafficCount{}.plus(1/n, c) }
 
-// A trafficMeter is a simnet.Carrier that counts what it carries.
 type trafficMeter struct {
-	ignoresLists atomic.Bool // exclude memberlist's streams
+	ignoresLists atomic.Bool // if set, memberlist's TCP traffic isn't counted
 
 	mu    sync.Mutex
 	total trafficCount
@@ -161,7 +161,6 @@ func (m *trafficMeter) OpenStream(_, _ string) (there, back simnet.CarryWrite) {
 	return carry, carry
 }
 
-// add adds c to the total, and returns the new total.
 func (m *trafficMeter) add(c trafficCount) trafficCount {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -35,7 +35,7 @@ func plates(vs []lot.Vehicle) []lot.Plate {
 	return all
 }
 
-// A search scans only a limited number of vehicles, but must always find an exact plate.
+// A prefix search scans only a limited number of vehicles, but searching for a complete plate must always find it.
 func TestSearchInALargeLot(t *testing.T) {
 	needsLongWithoutRace(t, "a hundred thousand vehicles")
 	inLab(t, func(t *testing.T, l *lab) {

@@ -14,8 +14,8 @@ import (
 
 const scriptPort = 7946
 
-// launchScript launches a node as a script would. It listens on its own --join address, as if the node that belongs
-// there were down.
+// launchScript launches a node as a script run would, in the case where the --join node is down and the script has
+// taken its port. The node's --join address therefore leads back to itself.
 func (l *lab) launchScript(name string, hasDisk bool) *testNode {
 	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, hasDisk) }
 	defer func() { l.beforeRun = nil }()
@@ -53,8 +53,8 @@ func TestScriptAtItsJoinAddressUsesDisk(t *testing.T) {
 	})
 }
 
-// A script must not share its stored lot with an empty neighbour, which would adopt the stale copy and pass it off as
-// current to the next script.
+// A script's node must not share the lot on its disk with a neighbour that has no vehicles. The neighbour would adopt
+// that stale copy and serve it to the next script as current.
 func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -71,8 +71,8 @@ func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 	})
 }
 
-// A script must not join an empty neighbour. The neighbour would stop dialling the --join address, or the two would
-// bootstrap a Raft group that immediately loses its majority.
+// A script's node must not join a neighbour that has no vehicles. The neighbour would stop dialling the --join address,
+// or the two would bootstrap a Raft group that loses its majority when the script exits.
 func TestScriptAtItsJoinAddressLeavesEmptyNeighbourAlone(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		gary := d.start("gary")
@@ -115,8 +115,8 @@ func TestScriptAtItsJoinAddressTakesNoVoteToItsDisk(t *testing.T) {
 	})
 }
 
-// A script must not take a stopped member's name. That would keep the member from restarting, and a Raft leader would
-// drop its vote.
+// A script's node must not take a stopped member's name. That member couldn't restart meanwhile, and a Raft leader
+// would conclude that it had lost its disk and remove it as a voter.
 func TestScriptAtItsJoinAddressAvoidsMembersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger   string

@@ -33,8 +33,8 @@ func TestPartitionOutlastsSerfMemory(t *testing.T) {
 	})
 }
 
-// In a large cluster, each node watches only some of its peers. Departed nodes must not count towards that size, or a
-// crash could take seconds to detect.
+// Above cluster.MaxWatchAll members, each node watches only some of its peers for crashes. Nodes that have left must
+// not count towards that limit, or a crash could take seconds to detect.
 func TestCrashNoticedAfterManyLeaves(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary")

@@ -9,8 +9,7 @@ import (
 	"parking/node"
 )
 
-// Changing the number of gates must start or stop gates without moving the others. A gate that reopens must keep its
-// counters.
+// Changing the number of gates must not move the gates that stay open. A gate that reopens must keep its counters.
 func TestSetGates(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -99,7 +98,6 @@ func TestSetSpacesBelowOccupancy(t *testing.T) {
 	})
 }
 
-// Nodes must agree on the settings after changing them concurrently, with or without a partition.
 func TestConcurrentSettings(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -165,7 +163,8 @@ func TestSettingsRaceWithMoves(t *testing.T) {
 	})
 }
 
-// A joiner must adopt the cluster's settings, and mention a difference only if its user set that value explicitly.
+// A joiner must adopt the cluster's settings. It must print a notice about a setting that it discards only if the user
+// gave it explicitly.
 func TestJoinerAdoptsSettings(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Spaces = node.Setting{Value: 10, Given: true} })

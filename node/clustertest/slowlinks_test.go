@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// Under Raft, a write must take at most four message delays: from a follower to the leader, on to a voter, and back. It
-// must not also wait for replies to earlier messages.
+// Under Raft, a write must take at most four one-way delays: follower to leader, leader to another voter, and the two
+// replies. Waiting for replies to earlier messages would add more.
 func TestEntryOnSlowLinks(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

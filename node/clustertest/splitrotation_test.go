@@ -10,8 +10,8 @@ import (
 	"parking/node"
 )
 
-// If both sides of a partition rotate the cookie, each node must tell its user what to do after the heal, once per peer
-// on the other side. Following that advice must merge the sides without losing a write.
+// If both sides of a partition rotate the cookie, they can't merge after the heal. Each node must tell its user how to
+// fix that, once per peer on the other side, and following the advice must lose no write.
 func TestBothSidesOfPartitionRotate(t *testing.T) {
 	for what, unite := range map[string]func(nodes []*testNode) error{
 		"one node accepts": func(nodes []*testNode) error {
@@ -56,9 +56,9 @@ func bothSidesRotate(t *testing.T, l *lab, unite func([]*testNode) error) {
 				notices++
 			}
 		}
-		want := 1 // about harry
+		want := 1 // larry and gary each warn about harry
 		if n == nodes[2] {
-			want = 2 // one each about larry and gary
+			want = 2 // harry warns about both of them
 		}
 		if notices != want {
 			t.Errorf("%s has %d notices: %+v", n.Name(), notices, n.received(node.Notice))
@@ -89,8 +89,8 @@ func bothSidesRotate(t *testing.T, l *lab, unite func([]*testNode) error) {
 	l.settled(10 * time.Second)
 }
 
-// A node that was cut off for a whole rotation must report it after the heal. Once its user accepts the new cookie, it
-// must rejoin without losing its writes.
+// A node that was partitioned throughout a rotation must report after the heal that the cookie has changed. Once its
+// user accepts the new cookie, the node must rejoin without losing its writes.
 func TestNodeMissesWholeRotation(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

@@ -8,7 +8,8 @@ import (
 	"parking/node"
 )
 
-// Spread must report a change's route to each node. With gossip, some routes take several hops; with direct pushes, none do.
+// Spread must report the route by which a change reached each node. With gossip, some routes must have several hops;
+// with fanout, none may.
 func TestSpread(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {
@@ -52,9 +53,9 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-// spreadByPush records an entry at origin, and returns its routes as reported by asker. Gossip picks targets at random,
-// and about one change in a hundred misses one of seven nodes. That node pulls the change, which leaves no route, so
-// spreadByPush retries with new plates until no pull is involved.
+// spreadByPush records an entry at origin, and returns the routes that asker's Spread reports for it. Gossip picks
+// targets at random, so with seven nodes about one change in a hundred misses a node. That node pulls the change, which
+// leaves no route, so spreadByPush retries with new plates until no pull is involved.
 func spreadByPush(t *testing.T, origin, asker *testNode) []node.Arrival {
 	t.Helper()
 	const tries = 5

@@ -15,8 +15,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// If a rotation's coordinator disappears after staging a cookie, the member must forget that cookie after ten minutes
-// and refuse nodes that use it.
+// A rotation begins by staging the new cookie on the members. If the coordinator then disappears, a member must forget
+// that cookie after ten minutes and refuse nodes that use it.
 func TestStagedCookieIsForgotten(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -56,7 +56,7 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 	})
 }
 
-// A staged cookie must expire even if the rollback never arrives.
+// If a rotation fails and a member never receives the rollback, the new cookie must still expire there.
 func TestStagedCookieExpires(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {

@@ -18,8 +18,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// A node that misses the gossip declaring it dead must find out by comparing member lists with a peer, and rejoin, even
-// while its own view keeps changing.
+// A node that misses the gossip declaring it dead must find out by comparing member lists with a peer, and rejoin. That
+// must work even while its own list keeps changing.
 func TestNodeListedAsFailed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {
@@ -50,7 +50,7 @@ func TestNodeListedAsFailed(t *testing.T) {
 			if time.Since(begin) > 10*time.Second {
 				t.Fatalf("%d of %d peers list larry\n%s", listed(), len(peers), l.dump())
 			}
-			larry.AssumeDead("gary") // churn larry's view; gary responds, so it is soon listed again
+			larry.AssumeDead("gary") // keep larry's member list changing: gary is alive, so it soon reappears
 		}
 		t.Logf("listed by all after %v", time.Since(begin))
 	})

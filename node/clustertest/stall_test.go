@@ -22,7 +22,8 @@ type stall struct {
 	over    chan struct{}
 }
 
-// addStall gives a node a disk that works until begin is called. The test must close over before it ends.
+// addStall gives a node a disk that works until stall.begin is called. The test must close stall.over before it ends,
+// to release the hanging syncs.
 func (d *disks) addStall(name string) *stall {
 	s := &stall{over: make(chan struct{})}
 	s.skipped.Store(1e9)
@@ -35,7 +36,7 @@ func (d *disks) addStall(name string) *stall {
 	return s
 }
 
-// begin lets skipped more syncs succeed, and makes the rest hang.
+// begin starts the stall: the given number of syncs still succeed, and all later ones hang.
 func (s *stall) begin(skipped int32) { s.skipped.Store(skipped) }
 
 // awaitEnd waits for n to exit on its own, and returns its error.
@@ -72,7 +73,8 @@ func TestHangingSyncOfVoter(t *testing.T) {
 		d, names := l.addDisks(node.RaftLedger, 0), []string{"larry", "gary", "harry"}
 		s := d.addStall("larry")
 		defer close(s.over)
-		l.rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] }) // larry may lead or follow
+		// Vary the start order, so that larry is sometimes the leader.
+		l.rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] })
 		d.startAll(names...)
 		larry, gary := d.get("larry"), d.get("gary")
 		_ = larry.Move(t.Context(), 1, "larry") // fails harmlessly if the gate is already there
@@ -110,8 +112,8 @@ func TestHangingSyncOfDocument(t *testing.T) {
 	})
 }
 
-// Writes and shutdown must meet their deadlines whichever fsync hangs, including those that start a segment or finish a
-// snapshot. With the CRDT ledger, every confirmed vehicle must also survive kill -9.
+// Writes and shutdown must meet their deadlines no matter which fsync hangs, even one for a new journal segment or a
+// snapshot. With the CRDT ledger, every acknowledged entry must also survive kill -9.
 func TestTimeLimitsWhileSyncHangs(t *testing.T) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		for skipped := range int32(4) {

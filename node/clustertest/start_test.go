@@ -102,7 +102,7 @@ func TestStrangersAreRefused(t *testing.T) {
 				t.Errorf("a node of another %s was refused with %q", what, err)
 			}
 		}
-		// A stranger in the directory must not keep a new node from joining.
+		// A new node must be able to join even if the directory also lists a node with a different cookie.
 		l.start("loner", func(c *node.Config) { c.Keys = simcluster.KeysOf("x"); c.Directory = nil })
 		l.mu.Lock()
 		l.listed = append(l.listed, node.Neighbour{Name: "loner", Addr: l.nodes["loner"].Addr()})
@@ -123,7 +123,6 @@ func TestStrangersAreRefused(t *testing.T) {
 	})
 }
 
-// The first node must keep all the gates, however soon the others follow.
 func TestFirstNodeRunsAllGates(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.start("zed")

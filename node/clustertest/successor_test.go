@@ -9,9 +9,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Members keep dialling a departed node's address, even after another node takes the port. That node must refuse no
-// connections if it has the same cookie, and only a few if it doesn't. The members must still find the original node
-// when it returns.
+// Members keep dialling larry's address after it is gone, even when moe takes the port. Those dials must not count as refused
+// connections at moe, except for a few if moe has a different cookie. The members must still find larry when it returns.
 func TestSuccessorAtFormerAddress(t *testing.T) {
 	for what, c := range map[string]struct {
 		change       func(*node.Config)

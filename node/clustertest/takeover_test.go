@@ -7,8 +7,8 @@ import (
 	"parking/node"
 )
 
-// Gates move during a partition because larry appears to have failed. After the heal, larry is listed as alive, so no
-// node may give "larry failed" as the reason.
+// The other nodes take over larry's gates during a partition, because larry appears to have failed. After the heal they
+// list larry as alive, so no event may then give "larry failed" as the reason for the move.
 func TestGatesTakenOverDuringPartition(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -42,7 +42,7 @@ func TestGatesTakenOverDuringPartition(t *testing.T) {
 	})
 }
 
-// After a real crash, the reason given for moving the gates must be the failure.
+// After a real crash, events must give "larry failed" as the reason for moving the gates.
 func TestGatesTakenOverAfterCrash(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

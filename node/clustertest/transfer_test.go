@@ -12,7 +12,8 @@ import (
 	"parking/node/member"
 )
 
-// A joiner that needs changes that have dropped out of the log must get the full state, without an event for each vehicle.
+// If the change log no longer reaches back far enough, a joiner must get the full state instead, without emitting an
+// event per vehicle.
 func TestJoinerReceivesFullState(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -52,7 +53,7 @@ func TestJoinerReceivesFullState(t *testing.T) {
 	})
 }
 
-// A joiner must receive the full state only once, although several nodes could send it.
+// Several nodes could send the full state, but only one may.
 func TestJoinerReceivesStateOnce(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "curly")
@@ -107,8 +108,8 @@ func TestSenderFailsDuringTransfer(t *testing.T) {
 	})
 }
 
-// A node that joins while writes overrun the log must have all earlier writes by the time it is ready. It must then
-// catch up on the rest and be able to take over gates.
+// A node joins while writes arrive faster than the change log can retain them. By the time it is ready, it must have
+// everything written before it started. It must then catch up and be able to take over gates.
 func TestJoinUnderLoad(t *testing.T) {
 	testkit.NeedsLong(t, "writes seven times as many changes as the log holds")
 	inLabs(t, 2, func(t *testing.T, l *lab) {
@@ -136,7 +137,7 @@ func TestJoinUnderLoad(t *testing.T) {
 		for larry.Status().Sent.Streams < sent+5*before {
 			time.Sleep(time.Millisecond)
 		}
-		for range 6 { // the state in transit doesn't include these writes
+		for range 6 { // the transfer has begun, so it misses these writes
 			write(before)
 			time.Sleep(40 * time.Millisecond)
 		}
@@ -178,7 +179,7 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 			if l.rand.IntN(2) == 0 { // otherwise restart immediately, perhaps before the crash is noticed
 				time.Sleep(time.Duration(l.rand.Int64N(int64(time.Second))))
 			}
-			port += l.rand.IntN(2) // keep the port or use the next one
+			port += l.rand.IntN(2)
 		}
 		harry := l.await(l.launchAt(port, "harry", slowNetwork))
 		if n := harry.Spaces().Taken; n != largeLotSize {
@@ -194,8 +195,8 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 // largeLotSize is enough vehicles for a state transfer to take more than one message.
 const largeLotSize = 30000
 
-// largeLot starts larry and gary with stay vehicles, and adds enough entries and exits that a joiner is sent the full
-// state instead of a delta (see crdt.Document.Since). It returns how long gary took to join.
+// largeLot starts larry and gary with a lot in which stay vehicles are parked. It adds enough other entries and exits that a
+// joiner is sent the full state instead of a delta (see crdt.Document.Since). It returns how long gary took to join.
 func (l *lab) largeLot(stay int) time.Duration {
 	l.t.Helper()
 	l.disturbGossip(1, 0, 0) // otherwise Serf would replay recent events to joiners

@@ -9,14 +9,16 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// If the network is partitioned at startup, each side bootstraps a lot. As long as no user has changed the younger one,
-// it must dissolve after the heal, and its nodes must join the older one with a clean verdict.
+// If the network is partitioned at startup, each side bootstraps its own Raft group. As long as no user has changed the
+// younger group's lot, that group must dissolve after the heal and its nodes must join the older one. The verdict must
+// then pass.
 func TestUnusedLotDissolves(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
 		names := []string{"larry", "gary", "harry", "moe", "joe"}
 		for _, name := range names {
-			l.launch(name, joining(addrs(7001, len(names))...)) // bypass the directory, or they would wait for each other
+			// Use --join, because nodes that saw each other in the directory would wait rather than start a second lot.
+			l.launch(name, joining(addrs(7001, len(names))...))
 		}
 		l.cut(names[:2], names[2:])
 		l.eventually(20*time.Second, "two lots", func() bool {

@@ -112,8 +112,8 @@ func TestVerdictWithoutFaults(t *testing.T) {
 	})
 }
 
-// When both sides of a partition fill the lot, the verdict must attribute the overbooking to the partition and accept
-// it, because the ledger allows it.
+// When both sides of a partition fill the lot, the verdict must blame the overbooking on the partition and still pass,
+// because the CRDT ledger allows that.
 func TestVerdictAfterPartition(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -132,8 +132,9 @@ func TestVerdictAfterPartition(t *testing.T) {
 			l.must(all[0].Enter(t.Context(), 1, plate(i)), all[1].Enter(t.Context(), 1, plate(i+2)))
 		}
 		time.Sleep(time.Second)
+		// The verdict covers larry too, because injected faults don't block the fetching of histories.
 		r := l.verdict(all[2])
-		l.wantVerdict(r, verdict.Kept, map[string]string{ // histories are fetched across injected faults
+		l.wantVerdict(r, verdict.Kept, map[string]string{
 			"converged": "no the nodes have different states: digest", "lost": "", "gates": "split gates 1-4 ran on two nodes for *, during " + what,
 			"capacity": "over up to 6 vehicles in 4 spaces for *, during " + what, "resurrected": "", "refusals": "",
 		})
@@ -152,8 +153,8 @@ func TestVerdictAfterPartition(t *testing.T) {
 	})
 }
 
-// A write is lost if its node crashes before replicating it. The verdict must find it in that node's history and accept
-// the loss, because the ledger allows it.
+// A write is lost if its node crashes before replicating it. The verdict must find the write in that node's history and
+// report the loss, but still pass, because the CRDT ledger allows that.
 func TestVerdictAfterCrash(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -201,7 +202,6 @@ func TestVerdictWithUnreachableNode(t *testing.T) {
 	})
 }
 
-// The verdict must be inconclusive if a live member doesn't respond.
 func TestVerdictWithSilentNode(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

@@ -22,8 +22,8 @@ func (l *lab) loadCars(n *testNode, count int) {
 	l.must(err)
 }
 
-// The verdict must account for loaded vehicles that exit and are loaded again. Their first entries have dropped out of
-// the log by then, but the exits' history records still identify them.
+// The verdict must account for vehicles that are added by "load", exit, and are loaded again. By then the log no longer
+// holds their original entries, so only the history of the exits says which vehicles they were.
 func TestVerdictAfterLoad(t *testing.T) {
 	const cars = 30
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
@@ -61,7 +61,7 @@ func TestVerdictAfterLoad(t *testing.T) {
 	}
 }
 
-// The verdict must count loaded vehicles even on a node that hasn't received them because of a partition.
+// The verdict must count vehicles added by "load", even when it runs on a node that a partition has kept them from reaching.
 func TestVerdictOnLoadBehindPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -74,7 +74,8 @@ func TestVerdictOnLoadBehindPartition(t *testing.T) {
 	})
 }
 
-// The verdict can't explain why gates ran on two nodes during a partition that wasn't injected, so it must be inconclusive.
+// Nodes have no record of a partition that wasn't injected as a fault. The verdict therefore can't explain why gates
+// ran on two nodes, and must be inconclusive.
 func TestVerdictAfterPulledCable(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -86,8 +87,8 @@ func TestVerdictAfterPulledCable(t *testing.T) {
 	})
 }
 
-// No gate runs while live nodes have no quorum, and the verdict must not call that broken. Nodes also record regaining
-// the quorum, so the same excuse must not cover a later outage.
+// No gate runs while Raft has no quorum, and the verdict must not report that as broken. Once the quorum is back, it
+// must report stopped gates as broken again.
 func TestVerdictAfterTimeWithoutMajority(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

@@ -94,7 +94,7 @@ func TestPagesShowBothSidesOfPartition(t *testing.T) {
 	})
 }
 
-// A page that is opened late must replay earlier events, each exactly once, and the replay must end in the current state.
+// A live page that is opened late must replay earlier events in order, each exactly once, and end up in the current state.
 func TestLatePageShowsPast(t *testing.T) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		t.Run(ledger, func(t *testing.T) {
@@ -135,7 +135,6 @@ func TestLatePageShowsPast(t *testing.T) {
 	}
 }
 
-// checkPast verifies the order and number of the events in TestLatePageShowsPast.
 func (v *viewer) checkPast(t *testing.T) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

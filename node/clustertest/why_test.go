@@ -40,7 +40,8 @@ func wantWhy(t *testing.T, n *testNode, p lot.Plate, want ...string) {
 	t.Helper()
 	got := n.explain(t, p)
 	for i := range got {
-		if i < len(want) && strings.Contains(want[i], " later ") { // "later" matches pull or gossip, which race after a heal
+		// After a heal, a change may arrive by pull or by gossip, so "later" in want matches either.
+		if i < len(want) && strings.Contains(want[i], " later ") {
 			got[i] = strings.NewReplacer(" pull ", " later ", " event ", " later ").Replace(got[i])
 		}
 	}
@@ -87,7 +88,7 @@ func TestWhyReportsPull(t *testing.T) {
 
 func TestWhyReportsGateAnswer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.disturbGossip(1, 0, 0) // otherwise gossip might beat the reply
+		l.disturbGossip(1, 0, 0) // so that gary learns of the entry only from the gate's reply
 		l.configure = func(c *node.Config) { c.Pull = time.Hour }
 		larry, gary := l.start("larry"), l.start("gary")
 		l.settled(3 * time.Second)

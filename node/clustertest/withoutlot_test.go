@@ -24,7 +24,6 @@ func (n *testNode) hasNotice(text string) bool {
 	return slices.ContainsFunc(n.received(node.Notice), func(e node.Event) bool { return strings.Contains(e.Reason, text) })
 }
 
-// forEachLedger runs f in one lab per ledger.
 func forEachLedger(t *testing.T, name string, f func(*testing.T, *lab)) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		t.Run(name+"/"+ledger, labTest(func(t *testing.T, l *lab) {
@@ -34,12 +33,12 @@ func forEachLedger(t *testing.T, name string, f func(*testing.T, *lab)) {
 	}
 }
 
-// New nodes that start while the nodes holding the lot are suspended must report that, and must not become ready until
-// those nodes resume or exit.
+// If the nodes that hold the lot are suspended, new nodes must report that they are cut off from it, and must not
+// become ready until the suspended ones resume or exit.
 func TestSilentNeighbourMayHaveLot(t *testing.T) {
 	for ending, end := range map[string]func(*lab, *testNode){
 		"answers": func(_ *lab, n *testNode) { n.host.Freeze(false) },
-		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.host.Freeze(false) }, // its port doesn't even refuse connections
+		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.host.Freeze(false) }, // exit silently, without refusing connections
 	} {
 		forEachLedger(t, ending, func(t *testing.T, l *lab) {
 			old := l.cluster("ann", "ben")
@@ -74,7 +73,7 @@ func TestSilentNeighbourMayHaveLot(t *testing.T) {
 	}
 }
 
-// withMore is a directory that appends extra neighbours for as long as they are alive.
+// withMore is a directory that also lists the neighbours in more, until they die.
 type withMore struct {
 	directory
 	more []node.Neighbour
@@ -92,8 +91,8 @@ func (d withMore) Neighbours() ([]node.Neighbour, error) {
 	return all, err
 }
 
-// An unresponsive neighbour with a different ledger can't have the lot, so it must not delay readiness. One that
-// doesn't publish its ledger must be waited for until it responds.
+// An unresponsive neighbour with a different ledger can't have the lot, so a new node must not wait for it. If the
+// directory doesn't say which ledger the neighbour uses, the node must wait until it responds.
 func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	for name, published := range map[string]string{"published": node.RaftLedger, "unknown": ""} {
 		t.Run(name, labTest(func(t *testing.T, l *lab) {
@@ -110,8 +109,8 @@ func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	}
 }
 
-// A node must wait for an unresponsive neighbour even if it has a lot on disk, or meets another node that has only its
-// disk to go on.
+// An unresponsive neighbour may have a newer lot. A node must wait for it even if the node has a lot on disk, or meets
+// another node that has just restarted from disk.
 func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		ann, disks := l.start("ann"), map[string]*disk.Memory{"ben": {}, "cay": {}}
@@ -134,8 +133,8 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	})
 }
 
-// A node waiting for an unresponsive neighbour must still consider itself cut off after another node sends it an empty
-// lot, or it could overwrite a saved one. Here the sender is cay, which, like version 0.4.0, doesn't wait for ann.
+// While ben waits for the unresponsive ann, receiving an empty lot must not clear its IsCutOff flag, or "save" could
+// overwrite a good file. The empty lot comes from cay, which doesn't wait for ann, like a node of version 0.4.0.
 func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("ann").host.Freeze(true)
@@ -149,8 +148,8 @@ func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	})
 }
 
-// A firewall rejects connections to ann, but lets ann dial out. That must not make ann a member, or the rejected
-// connections would be taken as proof that it had died.
+// A firewall rejects connections to ann, but lets ann dial out. The others must not accept ann as a member when it
+// dials them, or they would take their rejected connections as proof that it had died.
 func TestNeighbourThatOnlyCallsOut(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.start("ann")
@@ -165,7 +164,6 @@ func TestNeighbourThatOnlyCallsOut(t *testing.T) {
 	})
 }
 
-// rejecting is a transport on which dials to addr are refused.
 type rejecting struct {
 	member.Transport
 	addr string
@@ -178,8 +176,8 @@ func (r rejecting) DialAddressTimeout(a member.Address, timeout time.Duration) (
 	return r.Transport.DialAddressTimeout(a, timeout)
 }
 
-// A refused connection may only mean a firewall, so a node must wait for as long as its neighbour is in the directory,
-// even after the view has forgotten it.
+// A neighbour that refuses connections may be running behind a firewall. A new node must wait for it as long as the
+// directory lists it, even past the hour after which unresponsive members are forgotten.
 func TestNeighbourThatRejectsConnections(t *testing.T) {
 	needsLongWithoutRace(t, "lets an hour pass")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -194,8 +192,8 @@ func TestNeighbourThatRejectsConnections(t *testing.T) {
 	})
 }
 
-// Two Raft nodes that restart together behind a cut can neither finish joining nor catch up. Readiness must report the
-// cut, not those symptoms.
+// Two Raft nodes that restart together behind a partition can neither finish joining nor catch up. They must give the
+// partition as their reason for not being ready, rather than those symptoms.
 func TestReadinessNamesLastingCause(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.cluster("ann", "ben", "cay")[0]
@@ -212,8 +210,8 @@ func TestReadinessNamesLastingCause(t *testing.T) {
 	})
 }
 
-// Two nodes restart without the lot, and a kept fault tells them of a third node whose machine is gone for good.
-// Following their advice step by step must eventually lead to a new lot.
+// Two nodes restart without the lot. They know of a third node only from a "partition --keep" fault, and its machine is
+// gone for good. A user who follows the advice in their readiness messages must end up with a new lot.
 func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")

@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// mistakes holds ways to start a node with a wrong flag. It omits --cluster and --ledger, which the data directory
-// refuses; see TestDirectoryRefusesWrongStart.
+// mistakes holds ways to start a node with a wrong flag. A wrong --cluster or --ledger keeps the node from starting;
+// see TestDirectoryRefusesWrongStart.
 var mistakes = map[string]func(l *lab, name string) *testNode{
 	"no data": func(l *lab, name string) *testNode { return l.start(name, func(c *node.Config) { c.Data = nil }) },
 	"other data": func(l *lab, name string) *testNode {
@@ -95,7 +95,8 @@ func (l *lab) newNodeError(name string, data disk.FS, change func(*node.Config))
 	return err
 }
 
-// A data directory must refuse a wrong --cluster or --ledger, but only once a user has changed its lot.
+// A node must refuse a data directory written with a different --cluster or --ledger, but only once a user has changed
+// the lot in it.
 func TestDirectoryRefusesWrongStart(t *testing.T) {
 	for flag, change := range map[string]func(*node.Config){
 		"--cluster parking": func(c *node.Config) { c.Cluster = "garage" },
@@ -123,7 +124,7 @@ func TestDirectoryRefusesWrongStart(t *testing.T) {
 	}
 }
 
-// A copy of a voter's data directory must be refused under another name, even if the user edits the name in its
+// A node must refuse to start from a copy of another voter's data directory, even if the user edits the name in the
 // "format" file.
 func TestCopyOfVoterIsRefused(t *testing.T) {
 	for _, segmentSize := range []int{0, 100} { // without and with a snapshot
@@ -132,7 +133,7 @@ func TestCopyOfVoterIsRefused(t *testing.T) {
 				d := l.addDisks(node.RaftLedger, segmentSize)
 				mustEnter(t, d.startAll("larry", "gary", "harry")[0], "ABC 123")
 				d.settled(time.Second)
-				for _, name := range []string{"mary", "harry"} { // a new name, and one that the journal knows
+				for _, name := range []string{"mary", "harry"} { // a new name, and another voter's
 					copied := d.byName["gary"].AfterKill()
 					text, _ := copied.Read("format")
 					f, _ := copied.Open("format")
@@ -144,8 +145,8 @@ func TestCopyOfVoterIsRefused(t *testing.T) {
 	}
 }
 
-// Only larry still has the lot, because the others lost their data directories and bootstrapped a new one. That lot
-// must give way to larry's if it is unchanged. Otherwise larry must exit and explain how to keep its own.
+// Only larry still has the original lot, because the others lost their data directories and bootstrapped a new one. If
+// nobody has changed the new lot, they must abandon it. Otherwise larry must exit and explain how to keep the original.
 func TestOnlyCopyMeetsAnotherLot(t *testing.T) {
 	for _, isChanged := range []bool{false, true} {
 		t.Run(fmt.Sprint("changed=", isChanged), func(t *testing.T) {
