@@ -14,10 +14,10 @@ import (
 	"parking/node/member"
 )
 
-// These tests are minimal cases of features interacting. TestSimulation generates such cases too, but not on every run.
+// Each of these tests covers one interaction between features. TestSimulation finds such cases only by chance.
 
-// Under Raft, if a kept partition's entire minority restarts without its logs, it must refuse writes rather than
-// bootstrap a second lot.
+// Under Raft, if all the minority nodes of a kept partition restart without their logs, they must refuse writes rather
+// than bootstrap a second lot.
 func TestKeptMinorityOpensNoLot(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.cluster("ann", "ben", "cay", "dan", "eve")[0]
@@ -36,8 +36,8 @@ func TestKeptMinorityOpensNoLot(t *testing.T) {
 	})
 }
 
-// Nodes that restart empty behind a cut must not report ready until they receive the lot or every process that might
-// hold it has exited.
+// Nodes that restart empty while partitioned must not report ready until they receive the lot, or until every process
+// that might hold it has exited.
 func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 	for ending, end := range map[string]func(*lab){
 		"heal":  func(l *lab) { l.healLinks(l.get("ann"), node.Selection{All: true}) },
@@ -65,7 +65,9 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 			if l.get("ben").has("ONE") != (ending == "heal") {
 				t.Errorf("ben is ready with %d vehicles", l.get("ben").Spaces().Taken)
 			}
-			if ending == "kill" { // once ben and cay's new lot holds a vehicle, a restarted ann must wait for it
+			// With ann gone, ben and cay have bootstrapped a new lot. Once it holds a vehicle, a restarted ann must not
+			// be ready without it.
+			if ending == "kill" {
 				mustEnter(t, l.get("ben"), "TWO")
 				ann = l.start("ann")
 				if time.Sleep(3 * time.Second); isReady(ann) {
@@ -94,8 +96,8 @@ func TestJoinUnderKeptDelay(t *testing.T) {
 	}
 }
 
-// The first node of a classroom has no address to join. Whenever it restarts behind a kept partition, it must still
-// learn of the fault promptly and wait for the lot. Its defaults must not overwrite a user's settings.
+// A node started without --join has no peer to contact. If it restarts during a kept partition, it must still learn of
+// the partition promptly and not report ready. Its default settings must not overwrite the user's.
 func TestFirstNodeRestartsBehindCut(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		ann, ben := l.start("ann", withoutDirectory), l.start("ben", onOtherHost)
@@ -115,7 +117,8 @@ func TestFirstNodeRestartsBehindCut(t *testing.T) {
 	})
 }
 
-// A node that slept through a heal must not resurrect the fault, even if all the others have since restarted in turn.
+// A node that was frozen during a heal must not bring the fault back when it wakes, even if all the others have
+// restarted since.
 func TestTombstoneOutlivesRestarts(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")
@@ -135,7 +138,8 @@ func TestTombstoneOutlivesRestarts(t *testing.T) {
 	})
 }
 
-// Serf can't see leaves, crashes and restarts behind a cut, but commands must still take them into account.
+// Serf doesn't notice when a node on the far side of a partition leaves, crashes or restarts. Commands must still take
+// that into account.
 func TestEndsBehindCut(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = useLAN
@@ -165,8 +169,8 @@ func TestEndsBehindCut(t *testing.T) {
 	})
 }
 
-// If a node with a different cookie takes over a dead member's port, it will never acknowledge a healed fault's
-// tombstone, so retries must be infrequent.
+// A node keeps sending news of a heal until each member acknowledges it. If a node with a different cookie has taken
+// over a dead member's port, that never happens, so retries must be infrequent.
 func TestStrangerAfterHeal(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		dials := &dialCounter{counts: func(addr string) bool { return addr == "10.0.0.1:7003" }}
@@ -188,8 +192,8 @@ func TestStrangerAfterHeal(t *testing.T) {
 	})
 }
 
-// If harry moves to another computer behind a cut, larry must list the new process as soon as the cut is healed, even
-// though its Serf hasn't yet noticed that the old one is gone.
+// If harry moves to another computer during a partition, larry must list the new process right after the heal, before
+// Serf has noticed that the old one is gone.
 func TestHealAfterMoveBehindCut(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry := l.get("larry")

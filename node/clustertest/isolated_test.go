@@ -19,8 +19,8 @@ func (l *lab) cutFrom(hosts ...*simnet.Host) func(*node.Config) {
 	}
 }
 
-// If gary and harry can each reach larry but not one another, all three become members. The two must each warn once,
-// whichever joined first, and larry must not warn.
+// If gary and harry can reach larry but not each other, all three must still become members. Both gary and harry must
+// warn once about the broken link, and larry must not warn.
 func TestIsolatedMembersWarn(t *testing.T) {
 	for _, atOnce := range []bool{false, true} {
 		for _, profile := range []node.Profile{node.Laptop, node.LAN} {
@@ -57,7 +57,7 @@ func TestIsolatedMembersWarn(t *testing.T) {
 	}
 }
 
-// Healing only the link between gary and the isolated harry makes harry a member that larry can't reach. No node should
+// If harry is isolated and only its link to gary is healed, it rejoins although larry still can't reach it. No node may
 // warn about that, because the user injected the fault.
 func TestInjectedCutCausesNoWarning(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {

@@ -15,7 +15,7 @@ func joining(addrs ...string) func(*node.Config) {
 	return func(c *node.Config) { c.Directory, c.Join = nil, addrs }
 }
 
-// A member must refuse a joiner whose name is taken, even if the node using that name isn't in the directory.
+// A member must refuse a joiner whose name is taken, even if the name's owner isn't listed in the runtime directory.
 func TestNameTakenByUnlistedNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
@@ -36,7 +36,7 @@ func TestNameTakenByUnlistedNode(t *testing.T) {
 func TestClustersWithCommonName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
-		second := l.start("larry") // gary finds this one in the directory
+		second := l.start("larry") // gary will find this larry through the runtime directory
 		gary := l.start("gary", func(c *node.Config) { c.Join = []string{larry.Addr()} })
 		if events := gary.received(node.Notice); len(events) != 1 || !strings.Contains(events[0].Reason, "is called larry, as is the one at") {
 			t.Errorf("gary announced the second larry: %+v", events)
@@ -142,8 +142,8 @@ func TestRefusedBySecondSeed(t *testing.T) {
 	})
 }
 
-// wantUndisturbed fails the test if a gate has moved since epochs was taken from gateEpochs, or if witness has
-// announced a change of members or gate owners.
+// wantUndisturbed fails the test if witness has announced a change of members or gate owners, or if gateEpochs no
+// longer returns epochs.
 func (l *lab) wantUndisturbed(epochs string, witness *testNode) {
 	l.t.Helper()
 	time.Sleep(3 * time.Second)

@@ -18,7 +18,7 @@ func (l *lab) partitionKept(at *testNode, side ...string) {
 	}
 }
 
-// A sortedDirectory waits for two neighbours to appear, and sorts them by name as the runtime directory does.
+// A sortedDirectory waits until two neighbours are listed, then returns them sorted by name, like the real runtime directory.
 type sortedDirectory struct{ directory }
 
 func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
@@ -30,8 +30,8 @@ func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
 	return all, err
 }
 
-// No change may cross a kept partition when nodes on both sides restart from disk simultaneously, even though they find
-// each other before they find cay, the only node that remembers the partition.
+// A kept partition must hold when ann and ben, on opposite sides, restart from disk together. They find each other
+// before they find cay, the only node that still remembers the partition.
 func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -54,7 +54,7 @@ func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 	})
 }
 
-// A restarted node whose only seed is across a kept partition must still start promptly, and on its own side.
+// If a restarted node's only seed is across a kept partition, the node must still start promptly and join its own side.
 func TestKeptPartitionAndJoinAcrossIt(t *testing.T) {
 	for how, finding := range map[string]func(addr string) func(*node.Config){
 		"join": func(addr string) func(*node.Config) {
@@ -90,8 +90,8 @@ func TestKeptPartitionAndJoinAcrossIt(t *testing.T) {
 	}
 }
 
-// If a node hasn't heard that it is isolated, the other end must enforce the cut by blocking its packets, RPCs, pushes
-// and member list exchanges.
+// If ben never hears that it has been isolated, ann must enforce the cut alone, blocking packets, RPCs, pushes and
+// member list exchanges.
 func TestOtherEndEnforcesMissedCut(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), labTest(func(t *testing.T, l *lab) {
@@ -126,8 +126,8 @@ func TestOtherEndEnforcesMissedCut(t *testing.T) {
 	}
 }
 
-// SetClock, Pause, Resume and Kill must work across a partition. When a restart clears the fault, the event must
-// mention --keep.
+// SetClock, Pause, Resume and Kill must work across a partition. When a node's restart clears its fault, the
+// FaultHealed event must suggest --keep.
 func TestCommandsAcrossPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben")

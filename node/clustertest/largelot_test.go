@@ -38,7 +38,7 @@ func TestLargeLotSurvivesRollingRestart(t *testing.T) {
 		var users sync.WaitGroup
 		for i, n := range nodes {
 			users.Go(func() {
-				for range 3500 { // in total, more entries than the log retains
+				for range 3500 { // enough writes in total to force log compaction
 					n.enterVehicle(t, plate(i), "")
 					if _, err := n.TrackExit(t.Context(), plate(i), 1); err != nil {
 						t.Error(err)

@@ -83,7 +83,7 @@ func TestGateOwnerLeaves(t *testing.T) {
 	})
 }
 
-// A successor must have every vehicle that the leaving node admitted before it starts any of that node's gates, even if
+// When a node leaves, a successor must not start its gates before receiving every vehicle that they admitted, even if
 // all gossip is lost.
 func TestLeaveHandsOverAdmissions(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
@@ -112,7 +112,7 @@ func TestLeaveWithUnreachableSuccessor(t *testing.T) {
 		l.cluster("larry", "gary", "harry")
 		l.cut([]string{"gary"}, []string{"larry", "harry"})
 		l.mu.Lock()
-		l.nodes["gary"].dead = true // exclude gary from the checks below
+		l.nodes["gary"].dead = true // so that cluster-wide checks such as settled ignore gary
 		l.mu.Unlock()
 		l.whileWatchingGates(4, 20*time.Millisecond, 0, func() {
 			begin := time.Now()
@@ -177,7 +177,7 @@ func TestSuccessorFailsDuringLeave(t *testing.T) {
 					}
 					l.cut([]string{"gary"}, []string{"larry", "harry"})
 					l.mu.Lock()
-					l.nodes["gary"].dead = true // exclude gary from the checks below
+					l.nodes["gary"].dead = true // so that cluster-wide checks such as settled ignore gary
 					l.mu.Unlock()
 				})
 				l.whileWatchingGates(4, limit, 50*time.Millisecond, func() {
@@ -217,8 +217,8 @@ func TestTwoNodesLeaveAtOnce(t *testing.T) {
 	})
 }
 
-// Two nodes that leave together while the third is briefly unreachable must wait for it, or the writes that only they
-// hold would be lost.
+// If two nodes leave together while the third is briefly unreachable, they must wait for it. Otherwise their
+// unreplicated writes would be lost.
 func TestTwoNodesLeaveWithUnsentWrites(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

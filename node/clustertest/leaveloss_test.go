@@ -44,7 +44,7 @@ func TestLeaveWithoutChangesHidesNothing(t *testing.T) {
 		for story, want := range map[string]verdict.Level{"heal": verdict.Kept, "outage": verdict.Kept, "cut": verdict.Inconclusive} {
 			t.Run(ledger+"/"+story, func(t *testing.T) {
 				onLaptops(t, func(c *node.Config) { c.Ledger = ledger }, func(t *testing.T, l *lab, larry, gary, harry *testNode) {
-					if story == "outage" { // like a sleeping laptop, harry notices nothing and claims no gates
+					if story == "outage" { // simulate a sleeping laptop: unreachable, and claiming no gates
 						harry.Controller.Hold()
 						harry.host.Freeze(true)
 						l.eventually(time.Minute, "harry's failure", func() bool { return len(larry.View.Others()) == 1 })
@@ -67,8 +67,8 @@ func TestLeaveWithoutChangesHidesNothing(t *testing.T) {
 	}
 }
 
-// A node records a vehicle behind a cut and leaves. At whatever point in the leave the cut is healed, the verdict must
-// be inconclusive, since the vehicle may have been lost.
+// If a partitioned node records a vehicle and leaves, the vehicle may be lost. The verdict must be inconclusive even if
+// the partition is healed partway through the leave.
 func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
 	for delay := 500 * time.Millisecond; delay < 4*time.Second; delay += 500 * time.Millisecond {
 		t.Run(fmt.Sprint(delay), func(t *testing.T) {
@@ -89,7 +89,8 @@ func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
 	}
 }
 
-// A node that leaves behind a cut must warn only if it has a change that no running member is known to have.
+// A node that leaves while partitioned must warn about data loss only if one of its changes isn't known to be on any
+// running member.
 func TestWarningBehindCut(t *testing.T) {
 	record := func(l *lab) { mustEnter(l.t, l.get("harry"), "OWN") }
 	confirm := func(l *lab) {
@@ -150,8 +151,7 @@ func TestWarningBehindCut(t *testing.T) {
 	}
 }
 
-// The verdict must work out who was cut off and who has been healed from the fault itself, since a program can describe
-// it however it likes.
+// The verdict must work out which nodes are cut off from the fault itself, not from its description, which is arbitrary text.
 func TestVerdictIgnoresDescriptions(t *testing.T) {
 	for _, c := range []struct {
 		description, healed string
@@ -180,8 +180,8 @@ func TestVerdictIgnoresDescriptions(t *testing.T) {
 	}
 }
 
-// The verdict on a leave must be inconclusive only if the node was still cut off. After "heal harry", the rest of the
-// partition involves only other nodes, but after "heal gary", it still separates harry from larry.
+// After a partial heal, harry's leave must make the verdict inconclusive only if harry was still cut off. "heal harry"
+// reconnects it to every node, but "heal gary" leaves it cut off from larry.
 func TestLeaveAfterPartialHeal(t *testing.T) {
 	for healed, want := range map[string]verdict.Level{"harry": verdict.Kept, "gary": verdict.Inconclusive} {
 		t.Run(healed, func(t *testing.T) {
@@ -200,8 +200,8 @@ func TestLeaveAfterPartialHeal(t *testing.T) {
 	}
 }
 
-// If a leaving node's streams are blocked, its handover fails, but the others still hear of the leave over UDP. It must
-// fall back on gossiping its vehicle, or the verdict would assume that it had recorded nothing.
+// If a leaving node's streams are blocked, its handover fails, but the others still hear of the leave over UDP. The
+// node must then gossip its last vehicle, or the verdict would assume that it had recorded nothing.
 func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	network := &withoutStreams{}
 	change := func(c *node.Config) {
@@ -222,7 +222,7 @@ func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	})
 }
 
-// withoutStreams is a transport that discards its node's stream writes while isBlocked is set.
+// withoutStreams is a transport that discards everything written to its streams while isBlocked is set.
 type withoutStreams struct {
 	member.Transport
 	isBlocked atomic.Bool

@@ -143,7 +143,7 @@ func wantResultsTrue(t *testing.T, survivor *testNode, kind writeKind, results [
 func TestSteadyWritesThroughLeaves(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger string
-		ack    int // must be 0 under Raft
+		ack    int // acknowledgements to wait for; Raft allows only 0
 	}{
 		"crdt":          {node.Ledger, 0},
 		"crdt with ack": {node.Ledger, 1},

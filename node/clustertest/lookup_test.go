@@ -50,7 +50,6 @@ func (b *fakeDNS) lookupTimes() []time.Time {
 	return asked
 }
 
-// searchWith makes a node discover peers only through b.
 func searchWith(b *fakeDNS) func(*node.Config) {
 	return func(c *node.Config) { c.Apart, c.Seeds = true, b }
 }
@@ -77,7 +76,7 @@ func addrs(from, n int) (all []string) {
 // dialCounter counts a node's dials to selected addresses, and tracks how many are in flight.
 type dialCounter struct {
 	member.Transport
-	counts func(addr string) bool // selects the addresses
+	counts func(addr string) bool // reports whether to count dials to addr
 
 	mu               sync.Mutex
 	current, highest int
@@ -151,7 +150,7 @@ func TestJoinByName(t *testing.T) {
 	})
 }
 
-// A lone node must resolve the name about every second, and a cluster member about every five, both with jitter.
+// A lone node must repeat its DNS lookup about every second, and a cluster member about every five, both with jitter.
 func TestLookupIntervals(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -184,8 +183,8 @@ func TestLookupIntervals(t *testing.T) {
 	})
 }
 
-// If most of a name's addresses are unresponsive, a node must dial three at a time and back off from each. It must
-// still find the one live node among them, and another that is added later.
+// If a DNS name resolves mostly to unresponsive addresses, a node must dial three at a time and back off from each. It
+// must still find the one live node among them, and another that is added later.
 func TestManySilentAddresses(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("gary", func(c *node.Config) { c.Directory = nil })
@@ -214,7 +213,7 @@ func TestManySilentAddresses(t *testing.T) {
 }
 
 // A node must wait indefinitely for its DNS name to resolve, rather than risk bootstrapping a second cluster. With
-// MustJoin, it must exit and say why.
+// MustJoin, it must instead exit and say why.
 func TestUnresolvedName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{err: errNoName}
@@ -238,8 +237,8 @@ func TestUnresolvedName(t *testing.T) {
 	})
 }
 
-// A node that can't reach any of its seeds finishes starting, but must not report ready, because they may be a cluster
-// behind a firewall.
+// A node that can't reach any of its seeds must not report ready, because the seeds may be a running cluster behind a
+// firewall.
 func TestIsolatedNodeIsNotReady(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -313,8 +312,8 @@ func TestFoundersMerge(t *testing.T) {
 	})
 }
 
-// If a DNS name includes nodes with a different cookie or cluster name, a joiner must report each once and carry on. It
-// must exit if its own node name is taken.
+// If DNS lists nodes with a different cookie or cluster name, a joiner must report each of them once and keep running.
+// If the joiner's own name is taken, it must exit.
 func TestNameOfOtherClusters(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -343,7 +342,7 @@ func TestNameOfOtherClusters(t *testing.T) {
 	})
 }
 
-// An IPv4 node must point the user to --bind if the name resolves only to IPv6 addresses.
+// An IPv4 node must suggest --bind if DNS returns only IPv6 addresses.
 func TestNameOfOtherAddressFamily(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
@@ -378,7 +377,6 @@ func TestAddressLeadsBackToNode(t *testing.T) {
 	})
 }
 
-// redirector reroutes dials of one address to another.
 type redirector struct {
 	member.Transport
 	from string

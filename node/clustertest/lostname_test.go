@@ -27,8 +27,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// launchLaptop launches a node on the computer with the given number. Unless that is computer 0, the node joins through
-// computer via.
+// launchLaptop launches a node on the numbered computer. The node joins through computer via, unless number is 0.
 func (l *lab) launchLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	return l.launchAt(firstPort+number, name, append(change, func(c *node.Config) {
 		if c.Directory, c.History, c.Gossip = nil, new(history.Memory), 0; number > 0 {
@@ -37,14 +36,14 @@ func (l *lab) launchLaptop(number int, name string, via int, change ...func(*nod
 	})...)
 }
 
-// atLaptop is like launchLaptop, but waits until the node is ready.
+// atLaptop is like launchLaptop, but waits for startup to finish.
 func (l *lab) atLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	l.t.Helper()
 	return l.await(l.launchLaptop(number, name, via, change...))
 }
 
-// If a second harry starts while the first is unreachable, the cluster must end up with the vehicles that both
-// recorded, and the one that loses the name must tell its user. The seed picks the kind and length of the outage, and
+// If a second harry starts while the first is unreachable, the cluster must keep the vehicles recorded by either, and
+// the harry that loses the name must tell its user. The random seed picks the kind and length of the outage, and
 // whether moe is cut off too.
 func TestLostNameLosesNoVehicle(t *testing.T) {
 	needsLongWithoutRace(t, "has many handshakes")
@@ -88,7 +87,7 @@ func TestLostNameLosesNoVehicle(t *testing.T) {
 		pause()
 		second := l.launchLaptop(4, "harry", 0)
 		if _, isRefused := errors.AsType[*node.NameTakenError](second.Life.Await(ctx)); isRefused && size == 4 {
-			return // moe can still reach the first harry, and the partition doesn't apply to the second
+			return // a valid refusal: the second harry can reach moe, which still sees the first
 		}
 		second.enterVehicle(t, "SECOND", "")
 		pause()
@@ -107,7 +106,8 @@ func TestLostNameLosesNoVehicle(t *testing.T) {
 		if larry.hasInView(second) {
 			winner, loser = second, first
 		}
-		if haveBothEnded := hasYielded(first) && hasYielded(second); !haveBothEnded { // members deciding concurrently can evict both
+		// Two members may resolve the name conflict concurrently, and so evict both harrys.
+		if haveBothEnded := hasYielded(first) && hasYielded(second); !haveBothEnded {
 			stay = append(stay, winner)
 		}
 		for _, n := range stay {
@@ -148,7 +148,7 @@ func TestReplacedProcessCounts(t *testing.T) {
 	})
 }
 
-// If a node leaves behind a cut before it is marked as failed, its unreplicated vehicle is lost. That must not pass for
+// If a partitioned node leaves before it is marked as failed, its unreplicated vehicle is lost. That must not pass for
 // a clean leave: the node must warn, and the verdict must be inconclusive.
 func TestLeaveBehindCutCounts(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
@@ -170,8 +170,8 @@ func TestLeaveBehindCutCounts(t *testing.T) {
 	})
 }
 
-// When gary restarts with its disk, its previous history still exists, but on a computer that larry can't read. The
-// verdict must report a replaced process, not a history lost in a reboot.
+// After gary restarts from disk, larry can't read the previous process's history, which is on gary's computer. The
+// verdict must say that the process was replaced, not that a reboot erased its history.
 func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -187,7 +187,7 @@ func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	})
 }
 
-// A nonPuller ignores the next toIgnore requests to pull. Version 0.3.0 ignores them all.
+// A nonPuller ignores the next toIgnore requests to pull from a peer, imitating version 0.3.0, which ignores them all.
 type nonPuller struct {
 	wireconnect.PeerHandler
 	toIgnore *atomic.Int32
@@ -198,8 +198,8 @@ func (p nonPuller) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 	return p.PeerHandler.Hello(ctx, req)
 }
 
-// loseNameInSleep returns larry and a harry that has just woken up, holding two unreplicated vehicles, after a second
-// harry took its name. Every node is a nonPuller.
+// loseNameInSleep freezes harry with two unreplicated vehicles, lets a second harry take its name, and then wakes it.
+// It returns larry and the first harry. Every node is a nonPuller.
 func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, first *testNode) {
 	needsLongWithoutRace(t, "has many handshakes")
 	l.beforeRun = func(n *testNode) {
@@ -210,7 +210,8 @@ func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, firs
 	_, err := larry.Inject(node.WithKeep(t.Context()), "link", linksBetween([]string{"harry"}, []string{"larry"}, fault.Effect{DropPushes: true}))
 	l.must(err)
 	first.host.Freeze(true)
-	sleep := func(d time.Duration) { // a real process would detect no failures while asleep
+	// A frozen node's goroutines keep running, so stop harry from marking larry as failed. A real sleeping process wouldn't.
+	sleep := func(d time.Duration) {
 		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 			first.View.KeepAlive(larry.Self)
 		}
@@ -226,8 +227,8 @@ func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, firs
 	return larry, first
 }
 
-// A process that has lost its name must not exit until a member has its vehicles. Meanwhile it must report how many are
-// missing and refuse new ones.
+// A process that has lost its name to another must not exit until its vehicles are replicated. Meanwhile it must report
+// how many the cluster is missing, and refuse new ones.
 func TestLoserStaysWithItsVehicles(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32
@@ -246,8 +247,8 @@ func TestLoserStaysWithItsVehicles(t *testing.T) {
 	})
 }
 
-// A process that has lost its name must retry a failed handover before it warns. Otherwise the user would start a
-// "save", only for the node to exit in the middle of it.
+// A process that has lost its name must retry a failed handover before warning about unreplicated vehicles. Otherwise
+// the user might start a "save", only for the node to exit in the middle of it.
 func TestLoserRetriesBeforeItWarns(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32
@@ -262,8 +263,7 @@ func TestLoserRetriesBeforeItWarns(t *testing.T) {
 
 func hasYielded(n *testNode) bool { return n.Life.State().Phase() >= lifecycle.Leaving }
 
-// hostAt returns a stand-in for the computer with the given number. It is enough for Cut and Heal, which need only the
-// address.
+// hostAt returns a dummy host with the numbered computer's address, which is all that Cut and Heal need.
 func hostAt(t *testing.T, number int) *simnet.Host {
 	_, host := simcluster.Config(t, simnet.New(0, 0), "", firstPort+number)
 	return host

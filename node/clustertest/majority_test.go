@@ -12,7 +12,6 @@ import (
 	"parking/node/member"
 )
 
-// inRaftLab is like inLab, but the nodes use the Raft ledger.
 func inRaftLab(t *testing.T, f func(*testing.T, *lab)) {
 	t.Helper()
 	inLab(t, func(t *testing.T, l *lab) {
@@ -21,8 +20,8 @@ func inRaftLab(t *testing.T, f func(*testing.T, *lab)) {
 	})
 }
 
-// enterVehicle records an entry at n, and fails the test unless it is refused with an error containing refusal, or
-// succeeds if refusal is empty. Either must happen within two seconds.
+// enterVehicle tries to record an entry at n, which must respond within two seconds. If refusal is empty, the entry
+// must succeed. Otherwise the error must contain refusal.
 func (n *testNode) enterVehicle(t *testing.T, p lot.Plate, refusal string) {
 	t.Helper()
 	begin := time.Now()
@@ -104,7 +103,7 @@ func TestEntryRightAfterHeal(t *testing.T) {
 		nodes := l.cluster("larry", "gary")
 		larry, gary := nodes[0], nodes[1]
 		sees := func(n *testNode, other int) bool { return n.Members()[other].Status == member.Alive }
-		// With this delay, opening a connection takes longer than the ping that shows the peer is alive.
+		// The delay makes larry see gary as alive, which takes one ping, before it can open a connection to gary.
 		l.inject(larry, "slow", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"}, fault.Link{From: "gary", To: "larry"})
 		l.cut([]string{"larry"}, []string{"gary"})
 		l.eventually(15*time.Second, "both to be alone", func() bool { return !sees(larry, 0) && !sees(gary, 1) })
@@ -122,7 +121,8 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
 		apart := l.cutFrom(l.start("larry").host, l.start("gary").host)
-		moe := l.start("moe", apart, joining(l.get("larry").Addr())) // with the directory, moe would wait for larry and gary
+		// moe uses --join because it would wait for larry and gary if it found them in the runtime directory.
+		moe := l.start("moe", apart, joining(l.get("larry").Addr()))
 		l.start("curly", apart, joining(l.get("larry").Addr(), moe.Addr()))
 		l.eventually(20*time.Second, "two lots", func() bool {
 			return l.get("gary").Status().Group.Leader != "" && l.get("curly").Status().Group.Leader != "" && l.get("curly").Gates() > 0
@@ -142,7 +142,7 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 	})
 }
 
-// A leader that can send but hears no replies can't know that the others went on to commit its write. That violates no
+// If a leader can send but gets no replies, it can't know that the others committed its write. That violates no
 // guarantee, so the verdict must be inconclusive rather than broken.
 func TestVerdictOnUnconfirmedEntry(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {

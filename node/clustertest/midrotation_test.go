@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// A node that starts during a cookie rotation must wait for it to complete or roll back, whether it finds the cluster
-// by DNS or by --join.
+// A node that starts during a cookie rotation must wait until the rotation completes or rolls back, whether the node
+// uses DNS or --join.
 func TestStartDuringRotation(t *testing.T) {
 	for _, tt := range []struct {
 		what string
@@ -74,7 +74,9 @@ func TestStartDuringRotation(t *testing.T) {
 					default:
 					}
 				}
-				if !tt.use { // otherwise the starting nodes make the members adopt the new cookie
+				// Only a rollback needs another step. If the starting nodes have the new cookie, the members adopt it
+				// from them.
+				if !tt.use {
 					order(func(r *wire.CookieRequest) { r.Step = &wire.CookieRequest_Forget{Forget: next.Fingerprint()} })
 				}
 				for _, n := range starters {

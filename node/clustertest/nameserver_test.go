@@ -78,7 +78,6 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	return h
 }
 
-// joinByDNS makes a node discover peers by resolving name at s.
 func joinByDNS(t *testing.T, s *dnstest.Server, name string) func(*node.Config) {
 	t.Helper()
 	seeds, err := dns.New(name, s.Addr)
@@ -120,7 +119,7 @@ func (h *hostNode) isReady() bool {
 	}
 }
 
-// membersAre returns a condition that holds when every node lists exactly these names as alive, written as in "[gary larry]".
+// membersAre returns a condition that holds when every node's list of live members prints as names, such as "[gary larry]".
 func membersAre(names string, nodes ...*hostNode) func() bool {
 	return func() bool {
 		return !slices.ContainsFunc(nodes, func(h *hostNode) bool { return fmt.Sprint(h.aliveNames()) != names })
@@ -150,7 +149,7 @@ func TestJoinByNameServer(t *testing.T) {
 	harry := onHost(t, "harry", "127.0.0.4", 0, joinByDNS(t, s, "_gossip._tcp.lot.test"))
 	testkit.Await(t, "harry finds them by SRV", membersAre("[gary harry larry]", larry, gary, harry))
 
-	mary := onHost(t, "mary", "127.0.0.5", port) // mary doesn't look for peers
+	mary := onHost(t, "mary", "127.0.0.5", port) // no seeds, so the others must find mary
 	testkit.Await(t, "mary is alone", membersAre("[mary]", mary))
 	s.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.5")
 	testkit.Await(t, "they follow the name to mary", membersAre("[gary harry larry mary]", larry, gary, harry, mary))

@@ -70,8 +70,8 @@ func TestNewcomersAtOnceDiffer(t *testing.T) {
 	})
 }
 
-// Newcomers must not be given a name that is in use, even right after larry restarts. At first larry knows no members,
-// and it never hears from harry, which is asleep.
+// A new node must not be given a name that is in use, even if it asks larry just after larry restarts. At first larry
+// knows no members, and it never hears from harry, which is frozen.
 func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	inClass(t, func(_ *testing.T, l *lab) {
 		l.get("harry").host.Freeze(true)
@@ -80,15 +80,16 @@ func TestNewcomerAfterTeachersRestart(t *testing.T) {
 		time.Sleep(time.Minute)
 		gary := l.get("gary").host
 		gary.Freeze(true)
-		time.AfterFunc(2100*time.Millisecond, func() { gary.Freeze(false) }) // gary reconnects too late for larry's first search
+		// Keep gary unreachable until the restarted larry has finished its first search for peers.
+		time.AfterFunc(2100*time.Millisecond, func() { gary.Freeze(false) })
 		l.atLaptop(0, "larry", 0)
 		l.wantName(3, "moe")
 		l.wantName(4, "curly", withLots("harry"))
 	})
 }
 
-// Serf forgets a member ten minutes after it leaves. Its name must stay reserved for its computer beyond that, but not
-// forever.
+// Serf forgets a member ten minutes after it leaves. The member's name must stay reserved for the same computer for
+// longer than that, but not forever.
 func TestNameOutlivesTombstone(t *testing.T) {
 	needsLongWithoutRace(t, "lets many minutes pass")
 	inClass(t, func(t *testing.T, l *lab) {
@@ -152,8 +153,8 @@ func TestVotersKeepNames(t *testing.T) {
 	})
 }
 
-// Another node on the newcomer's computer may need the port, so the newcomer must listen only if --join doesn't
-// respond, and only briefly.
+// While choosing a name, a new node must open its port only if the --join address doesn't respond, and only briefly.
+// Another node on the same computer may need that port.
 func TestNewcomerHoldsPortBriefly(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		n, opened := l.newcomer(firstPort+3), time.Time{}

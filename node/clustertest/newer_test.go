@@ -212,8 +212,8 @@ func TestUnknownEvents(t *testing.T) {
 	})
 }
 
-// Unknown settings, and unknown fields of known ones, must be stored and forwarded intact, or old and new versions'
-// replicas would diverge.
+// A node must store and forward unknown settings, and unknown fields of known settings, intact. Otherwise replicas on
+// different versions would diverge.
 func TestUnknownSettingsAreForwarded(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -265,8 +265,8 @@ func TestUnknownChanges(t *testing.T) {
 	})
 }
 
-// If a newer node's gate admits a vehicle but replies with a change that the caller can't decode, the caller must
-// report an unknown outcome, unless the reply also contains the expected entry.
+// A newer node's reply to a gate request may contain a change that the caller can't decode. The request must succeed if
+// the reply also contains the vehicle's entry, and report an unknown outcome otherwise.
 func TestGateReplyWithUnknownChange(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		extra := deltaWithFutureKind(t, crdt.NewReplica("newer", 7)) // an entry for OLD, plus an unknown change
@@ -311,7 +311,7 @@ func TestGateReplyWithInvalidChange(t *testing.T) {
 	})
 }
 
-// otherDelta replaces the delta in replies to gate requests.
+// otherDelta substitutes delta for the changes that a node returns in replies to gate requests.
 type otherDelta struct {
 	wireconnect.PeerHandler
 	delta []byte
@@ -330,8 +330,8 @@ func deltaWithFutureKind(t *testing.T, by crdt.Replica) []byte {
 	t.Helper()
 	from := crdt.New(by, crdt.DefaultLog)
 	now := time.Now()
-	// The loop below turns the second entry into an unknown kind. Such changes are length-prefixed, so the decoder
-	// reads gate number 4 as the length, and exactly four bytes do follow.
+	// The loop below alters the second entry's kind to an unknown one. Unknown changes are length-prefixed, so the
+	// decoder reads the gate number as a length. The gate is 4 because four bytes follow it.
 	b := crdt.Encode([]crdt.Mutation{from.Enter(now, "OLD", 1), from.Enter(now, "NEW", 4)})
 	for i := range b {
 		c := append([]byte(nil), b...)

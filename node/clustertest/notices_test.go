@@ -10,8 +10,8 @@ import (
 	"parking/node/disk"
 )
 
-// If harry runs once with an empty data directory and then returns to its old one, its vote stays with the empty log
-// for a minute. Status and errors must explain that until harry gets the vote back.
+// A Raft vote is tied to one log. If harry runs once with an empty data directory and then returns to its old one, it
+// can't vote for a minute. Meanwhile, status and errors must explain why.
 func TestVoteOfEarlierStart(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)
@@ -46,8 +46,8 @@ func TestVoteOfEarlierStart(t *testing.T) {
 	})
 }
 
-// A new node must warn exactly once if UDP is blocked, its profile differs, or it is on neither side of a partition.
-// Otherwise it must give none of these warnings.
+// A new node must warn once if UDP is blocked, if its profile differs from the cluster's, or if it is on neither side
+// of a partition. A healthy node must not.
 func TestNoticesOfDoubtfulSetUps(t *testing.T) {
 	notices := map[string]func(l *lab) *testNode{
 		"": func(l *lab) *testNode { return l.start("harry") },

@@ -13,10 +13,11 @@ import (
 	"parking/node/disk"
 )
 
-// Each testdata/releases/COMMIT/LEDGER/END holds the data directories of three nodes running that release, and their
-// last answer to "read". Trailing zeros are trimmed from the segments. Never change these files. END is one of:
-//   - killed: all three died together, before their first snapshot.
-//   - left: the first has a snapshot, the others received the whole lot, and they left in turn.
+// Each testdata/releases/COMMIT/LEDGER/END holds the data directories of three nodes that ran that release, and the
+// last output of "read". Trailing zeros are trimmed from the log segments. Never change these files. END says how the
+// nodes stopped:
+//   - killed: all at once, before their first snapshot.
+//   - left: one by one, after the first had taken a snapshot and the others had received the whole lot.
 //
 //go:embed testdata/releases
 var releasedData embed.FS
@@ -49,7 +50,7 @@ func TestDataOfEarlierReleases(t *testing.T) {
 						t.Errorf("%s has %+v in %+v, want %+v", n.Name(), got, r.Spaces, want)
 					}
 				}
-				for _, name := range names { // alone, so that no other node can fill a gap
+				for _, name := range names { // start each node alone, so that it can't fetch missing data from a peer
 					files := d.byName[name].AfterKill()
 					wantLot(d.start(name))
 					d.endAll(d.crash, name)
@@ -73,7 +74,6 @@ func isSameEntry(a, b lot.Vehicle) bool {
 	return a.Plate == b.Plate && a.Gate == b.Gate && a.Node == b.Node && a.Since.Equal(b.Since)
 }
 
-// copyReleasedData copies a directory of releasedData to a new simulated disk.
 func copyReleasedData(t *testing.T, dir string) *disk.Memory {
 	t.Helper()
 	files, err := releasedData.ReadDir(dir)

@@ -10,7 +10,6 @@ import (
 	"parking/node/lab/fault"
 )
 
-// degradeLinks applies effect to every link between nodes.
 func (l *lab) degradeLinks(nodes []*testNode, effect fault.Effect) {
 	var links []fault.Link
 	for _, from := range nodes {
@@ -23,8 +22,8 @@ func (l *lab) degradeLinks(nodes []*testNode, effect fault.Effect) {
 	l.inject(nodes[0], "degrade all links", effect, links...)
 }
 
-// Pulls must back off only if the cluster is busy and its pushes do eventually arrive. Virtual time has no CPU to
-// saturate, so delay and jitter stand in for overload.
+// Nodes must pull less often only when the cluster is busy and pushes are late rather than lost. Virtual time has no
+// CPU to saturate, so delay and jitter stand in for overload.
 func TestPullsWhenMessagesAreLate(t *testing.T) {
 	needsLongWithoutRace(t, "sends thousands of changes through ten nodes")
 	const duration = 10 * time.Second

@@ -7,8 +7,7 @@ import (
 	"parking/lot"
 )
 
-// A program that embeds a node needn't know about live pages. By default a node must have no page, and must refuse to
-// run commands for one.
+// By default, an embedded node must serve no live page, and must refuse commands sent from one.
 func TestNodeWithoutPage(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry, gary := l.start("larry"), l.start("gary")

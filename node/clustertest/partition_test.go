@@ -134,8 +134,8 @@ func TestRepeatedNetworkSplits(t *testing.T) {
 	})
 }
 
-// A node that bootstraps alone because its --join is unreachable must adopt the cluster's settings and gate owners when
-// it finally connects, even though it is older and its name would win a tie. Its vehicles must survive the merge.
+// If zed bootstraps alone because its --join address is unreachable, it must adopt the cluster's settings and gate owners
+// when it finally connects, even though it is older and its name would win a tie. Its vehicles must survive the merge.
 func TestLoneFounderAdoptsSettings(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		skew := []time.Duration{0, -time.Hour, time.Hour}[l.rand.IntN(3)]
@@ -151,7 +151,7 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.mu.Lock()
-		zed.dead = true // exclude zed from the checks until it reaches the others
+		zed.dead = true // so that cluster-wide checks ignore zed for now
 		l.mu.Unlock()
 		time.Sleep(300 * time.Millisecond)
 		larry := l.launchAt(7002, "larry")
@@ -210,7 +210,6 @@ func TestInitialSettingsAreNotGossiped(t *testing.T) {
 	})
 }
 
-// countingGossip counts the settings and the other changes that a node gossips.
 type countingGossip struct {
 	replicate.Gossip
 	settings, others *atomic.Int64

@@ -53,7 +53,7 @@ func (l *lab) healCommand(at *testNode, which node.Selection) (all []string) {
 	return append(resumed, clocks...)
 }
 
-// awaitFailed waits until none of the nodes in by lists name as alive.
+// awaitFailed waits until no node in by considers the named node alive.
 func (l *lab) awaitFailed(name string, by ...*testNode) {
 	l.t.Helper()
 	took := l.eventually(8*time.Second, "the others to notice that "+name+" does not answer", func() bool {
@@ -175,7 +175,8 @@ func TestPausesOfDepartedNode(t *testing.T) {
 		l.resume(moe, "gary")
 		l.eventually(3*time.Second, "gary to notice the failures", func() bool { return gary.countAlive() == 2 })
 		harry = l.start("harry")
-		t.Logf("harry's restart settled after %v", l.settled(8*time.Second)) // paused during the crash, gary must wait for SWIM
+		// Because gary was paused when harry crashed, it has to wait for SWIM to detect the failure.
+		t.Logf("harry's restart settled after %v", l.settled(8*time.Second))
 		l.pause(harry, "gary", 0)
 		l.awaitFailed("gary", harry, moe)
 		l.crash("harry")
@@ -227,7 +228,7 @@ func TestPauseOnAnotherHost(t *testing.T) {
 		l.pause(gary, "far", 0)
 		time.Sleep(20 * time.Second)
 		l.wantActiveFaults(larry, "pause far on far gary larry")
-		l.resume(far, "far") // the resume request bypasses the cut
+		l.resume(far, "far") // fault commands bypass the cut, so far can resume itself
 		l.settled(3 * time.Second)
 		l.pause(far, "gary", 5*time.Second)
 		l.awaitFailed("gary", larry, far)
@@ -272,7 +273,8 @@ func TestPauseEndsWithItsProcess(t *testing.T) {
 	})
 }
 
-// A refused fault command must have no effect. That includes durations that are more precise than the wire format allows.
+// A refused fault command must have no effect, whether it names an unknown node or gives a duration too precise for the
+// wire format.
 func TestRefusedOrdersChangeNothing(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// If the change from a remote gate request arrives by gossip before the reply, the caller's node must not announce it,
-// because the reply reports it. Later changes to that plate must still be announced.
+// The reply to a remote gate request already reports the change. If gossip delivers that change first, the caller must
+// not also emit an event for it. Later changes to the same plate must still emit events.
 func TestNoEventForPendingGateCall(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry, gary, _ := l.start("larry"), l.start("gary"), l.start("harry")

@@ -11,7 +11,7 @@ import (
 func useLAN(c *node.Config) { c.Profile, c.Gossip = node.LAN, 0 }
 
 // With the LAN profile, changes must still reach every node within a second. An unreachable node must be detected,
-// though more slowly than on one host, and readmitted when it returns.
+// though more slowly than with the laptop profile, and readmitted when it returns.
 func TestLANProfile(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = useLAN

@@ -10,8 +10,9 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Under packet loss, cuts and crashes, each rotation must either succeed or change nothing. Like a user, the test runs
-// "cookie accept" on nodes that missed one. In the end, all nodes must share one cookie and have every acknowledged write.
+// Under packet loss, cuts and crashes, each cookie rotation must either succeed or change nothing. If a node misses a
+// rotation, the test runs "cookie accept" there, as a user would. In the end, all nodes must share one cookie and have
+// every acknowledged write.
 func TestRotationsOnBadNetwork(t *testing.T) {
 	inLabs(t, 2, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Spaces = node.Setting{Value: 10000} }
@@ -90,7 +91,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 					l.start(name, func(c *node.Config) { c.Keys = now })
 				}
 			}
-			// A cookie staged by a node that then crashed takes ten minutes to expire.
+			// If the rotating node crashed, the cookie that it staged takes ten minutes to expire.
 			l.eventually(12*time.Minute, "one cookie", func() bool { return l.allAccept(now.Fingerprint()) })
 			l.settled(20 * time.Second)
 			for i, n := range l.living() {

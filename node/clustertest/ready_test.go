@@ -86,8 +86,8 @@ func (l *lab) awaitReadiness(n *testNode, kills int) {
 	}
 }
 
-// A node that leaves over a slow link must wait long enough to give up its vote, or the remaining node would wait for
-// that vote forever.
+// A Raft node that leaves over a slow link must stay until it has been removed as a voter. Otherwise the remaining node
+// would never regain a quorum.
 func TestLeaveOverSlowLink(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
