@@ -19,8 +19,8 @@ func offline(dir, script string) *exec.Cmd {
 	return c
 }
 
-// The manual's steps for writing a Go program must work in an empty directory, as must the "go doc" commands and
-// examples it refers to.
+// The steps in docs/go-programs.md must work in an empty directory. So must the "go doc" commands that it mentions, and
+// the node package's examples must compile there.
 func TestGoProgramInManual(t *testing.T) {
 	testkit.NeedsLong(t, "it compiles the node in a module of its own")
 	t.Parallel()
@@ -62,7 +62,8 @@ func TestGoProgramInManual(t *testing.T) {
 		t.Errorf(`found the "go doc" commands %q, want at least three`, lookups)
 	}
 	for _, command := range lookups {
-		run(`GOROOT="$(go env GOROOT)" ` + command) // without GOROOT, it lists every indirect module, which needs the network
+		// Without GOROOT, "go doc" lists every indirect module, which needs the network.
+		run(`GOROOT="$(go env GOROOT)" ` + command)
 	}
 
 	for _, path := range glob(t, repoRoot, "node/example*_test.go") {
@@ -71,7 +72,7 @@ func TestGoProgramInManual(t *testing.T) {
 	run("go vet .")
 }
 
-// dirBesideClone returns an empty directory in which ../parking is the repository.
+// dirBesideClone returns an empty directory from which ../parking leads to this repository.
 func dirBesideClone(t *testing.T) string {
 	t.Helper()
 	clone, err := filepath.Abs(repoRoot)

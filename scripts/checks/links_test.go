@@ -70,7 +70,7 @@ func TestLinks(t *testing.T) {
 	checkLinks(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
 }
 
-// checkLinks checks the relative links in the pages under root that match a pattern, and returns those pages.
+// checkLinks checks the relative links in every page under root that matches one of patterns. It returns the pages' paths.
 func checkLinks(t *testing.T, root string, patterns ...string) []string {
 	t.Helper()
 	link := regexp.MustCompile(`\]\(([^()\s]+)\)`)

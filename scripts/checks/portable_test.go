@@ -12,11 +12,11 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// linuxOnly matches common commands and syntax that macOS lacks, with its bash 3.2 and BSD tools.
+// linuxOnly matches common commands and syntax that don't work on macOS, which ships bash 3.2 and BSD tools.
 var linuxOnly = regexp.MustCompile(`(?m)^[^#\n]*?(\b(nproc|readarray|mapfile|realpath|tac|unshare|apt-get|inherit_errexit|globstar|` +
 	`timeout \d|wait -n|(declare|local) -[An]|sed -i|stat -c|date -d|grep -P|cp --\w+)|/proc/|\$\{\w+(,,|\^\^|@Q)|&>>)`)
 
-// writeFiles writes executable files, keyed by relative path, to a temporary directory and returns it.
+// writeFiles creates a temporary directory of executable files, and returns its path. files maps relative paths to contents.
 func writeFiles(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -46,7 +46,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 		}
 		refusing++
 		c := exec.Command("bash", filepath.Join(repoRoot, path))
-		c.Env = []string{"PATH=" + bin} // only the fake uname, so a script that doesn't exit finds nothing else to run
+		c.Env = []string{"PATH=" + bin} // only the fake uname, so a script that carries on can't run other programs
 		if out, err := c.CombinedOutput(); err == nil || !regexp.MustCompile(`^`+path+` needs Linux.*\n$`).Match(out) {
 			t.Errorf("%s uses %s, and on macOS it prints %q, %v", path, use[1], out, err)
 		}

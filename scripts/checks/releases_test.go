@@ -64,7 +64,7 @@ func TestReleases(t *testing.T) {
 		t.Error("an archive unpacks into the current directory, and may overwrite files there")
 	}
 	hooks := []string{
-		"go run ./scripts/tools/archive", // comes first, because it empties the directory
+		"go run ./scripts/tools/archive", // must come first, because it empties the archive directory
 		"scripts/tools/completions archive/completions",
 		"scripts/licences archive/licences",
 		"go run ./cmd/site archive/site",
@@ -110,7 +110,7 @@ func TestArchive(t *testing.T) {
 	for _, page := range checkLinks(t, root, "*.md", "docs/*.md", "docs/*/*.md") {
 		for _, path := range used.FindAllString(readFile(t, root, page), -1) {
 			if strings.Contains(path, "://") {
-				continue // external URL
+				continue
 			}
 			if _, picture, ok := strings.Cut(path, `="`); ok {
 				path = filepath.Join(filepath.Dir(page), picture)

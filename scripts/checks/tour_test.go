@@ -18,8 +18,8 @@ var update = flag.Bool("update", false, "correct the line numbers in the tour's 
 
 const tourPage = "docs/development/architecture.md"
 
-// tourName matches a name in the code tour: the name in backticks, an optional link (file, lines and title), and an
-// optional arrow, which means that it calls the next function.
+// tourName matches a backticked name in the code tour. The name may be a link, with a file, line range and title. An
+// arrow after it means that this function calls the next one.
 var tourName = regexp.MustCompile("\\[?`([\\w.]+)`" + `(?:\]\(\.\./\.\./([\w/]+\.go)(#L\d+(?:-L\d+)?)?(?: "([^"]+)")?\))?(\s+→)?`)
 
 // The code tour in architecture.md must match the source: the functions it names, the calls between them and the line numbers
@@ -35,14 +35,14 @@ func TestTour(t *testing.T) {
 	files := token.NewFileSet()
 	named := make(map[string]bool)
 	var path string
-	var caller *ast.FuncDecl // the previous function, if the tour says that it calls this one
+	var caller *ast.FuncDecl // the previous function, if an arrow says that it calls the current one
 	var corrections []string // pairs of old and new text
 	for _, m := range tourName.FindAllStringSubmatch(tour, -1) {
 		name, link, lines, title, isCaller := m[1], m[2], m[3], m[4], m[5] != ""
 		if link != "" {
 			path = link
 		} else if caller == nil && !isCaller && (named[name] || !strings.Contains(name, ".")) {
-			continue // already visited, or not a function
+			continue // a function that was checked earlier, or not a function at all
 		}
 		f := findFunction(t, files, path, name)
 		if f == nil {
@@ -135,7 +135,6 @@ func findFunction(t *testing.T, files *token.FileSet, path, name string) *ast.Fu
 	return nil
 }
 
-// calls reports whether f calls a function or a method with this name.
 func calls(f *ast.FuncDecl, name string) bool {
 	for n := range ast.Preorder(f.Body) {
 		if call, ok := n.(*ast.CallExpr); ok && strings.HasSuffix("."+types.ExprString(call.Fun), "."+name) {

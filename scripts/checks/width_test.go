@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Prose in a session must fit in 80 columns. "parking demo" wraps each line separately, so a longer one would leave a
-// word stranded.
+// Prose in a session file must fit in 80 columns. "parking demo" wraps each line separately, so a longer line would
+// leave its last words on a line of their own.
 func TestProseFitsTerminal(t *testing.T) {
 	tooLong := regexp.MustCompile(`(?m)^# .{81,}`)
 	for _, file := range glob(t, repoRoot, "scripts/*.park") {

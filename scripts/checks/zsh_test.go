@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// An interactive zsh passes a trailing comment on as arguments, so commands in the docs must not have one. parking's
-// own commands are exempt, because it ignores those arguments.
+// Commands in the docs must not end in a "# comment", because an interactive zsh passes it to the program as arguments.
+// Commands that run parking are exempt, since parking ignores such arguments.
 func TestCommandsInDocsHaveNoComments(t *testing.T) {
 	commented := regexp.MustCompile(`(?m)^ {4,}(go|curl|kind|minikube|helm|docker|kubectl|\.ci/\S+|scripts/\S+) (.* )?# .*`)
 	for _, page := range glob(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "scripts/*/*.md", "scripts/tools/*/*.md", "cmd/*/*.md") {

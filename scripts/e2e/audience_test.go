@@ -43,7 +43,6 @@ func startPageDemoWith(t *testing.T, stdin io.Reader, args ...string) *pageDemo 
 	return d
 }
 
-// start runs the command and waits for it to print the page's URL.
 func (d *pageDemo) start(t *testing.T) {
 	t.Helper()
 	stderr, out, err := os.Pipe()
@@ -189,7 +188,8 @@ larry> await members 1
 larry> spaces
 `))
 	d.open(t)
-	// After a failure, the session pauses even before an "await", so that viewers can read the error.
+	// The track_entry step fails. An "await" normally plays without a pause, but after a failure the session waits so
+	// that viewers can read the error.
 	for _, want := range []string{`track_entry A 1`, "await members 1", "spaces"} {
 		s := d.awaitSlide(t, "waits before "+want, func(s watch.Slide) bool { return s.Waits && s.Command == want })
 		hasFailed := want == "await members 1" || want == "spaces"
@@ -199,12 +199,12 @@ larry> spaces
 		d.post(t, "/next", map[string]any{"slide": s.Number})
 	}
 	d.awaitSlide(t, "shows the end", func(s watch.Slide) bool { return s.Outcome != "" && s.Failures == 1 })
-	keyboard.Close() // EOF ends the final prompt
+	keyboard.Close() // EOF ends the prompt that --stay opens
 	d.awaitExit(t, 1)
 }
 
-// A demo's page must show the session from its start. Afterwards it must let users stop and restart nodes, and keep
-// working even when every node is down.
+// A demo must not start its session until the page is open. Once the session ends, the page must let users stop and
+// restart nodes, and must keep working even when every node is down.
 func TestPageOfDemo(t *testing.T) {
 	t.Parallel()
 	d := startPageDemo(t, "--pace", "0", sessionFile(t, `start larry gary harry
@@ -233,7 +233,7 @@ kill larry
 	d.exec(t, "larry", "spaces", `larry is down; type "restart larry" to bring it back`)
 	d.exec(t, "gary", "restart gary", `gary can't restart itself; type "restart gary" at another node`)
 	d.exec(t, "harry", "pause gary", "ok ")
-	d.exec(t, "harry", "await members 1", "ok ") // gary keeps answering for a moment after "pause"
+	d.exec(t, "harry", "await members 1", "ok ") // wait, because gary keeps answering briefly after "pause"
 	d.exec(t, "gary", "spaces", `gary is not responding; if it is paused, type "resume gary"`)
 	d.exec(t, "gary", "resume gary", "ok   gary is running again")
 	d.exec(t, "harry", "restart gary", "ok   gary starts again")
@@ -253,8 +253,8 @@ kill larry
 	d.wantLastPicture(t)
 }
 
-// wantLastPicture checks that no remaining event shows a node dying or leaving: the demo's own shutdown must not spoil
-// the page's final picture.
+// wantLastPicture checks that no remaining event shows a node dying or leaving. The demo stops its nodes when it exits,
+// but the page should go on showing the cluster as it was.
 func (d *pageDemo) wantLastPicture(t *testing.T) {
 	t.Helper()
 	for e := range d.events {
@@ -264,8 +264,8 @@ func (d *pageDemo) wantLastPicture(t *testing.T) {
 	}
 }
 
-// "parking compare --ui" plays a session twice at the same URL. The first run's event stream must end rather than carry
-// on into the second.
+// "parking compare --ui" plays a session once per ledger, at the same URL. The first run's event stream must end rather
+// than carry on into the second.
 func TestComparisonOnPage(t *testing.T) {
 	t.Parallel()
 	d := &pageDemo{demo: newDemo(t, sessionFile(t, "start larry gary harry\nlarry> track_entry A 1\n"), "--ui")}
@@ -276,7 +276,7 @@ func TestComparisonOnPage(t *testing.T) {
 		d.awaitSlide(t, "names the ledger", func(s watch.Slide) bool { return s.Heading == "With --ledger "+ledger })
 		d.awaitSlide(t, "shows the end with "+ledger, func(s watch.Slide) bool { return s.Outcome != "" })
 		if ledger == "crdt" {
-			for range d.events { // the stream closes with the first run
+			for range d.events { // wait for the first run's stream to close
 			}
 		}
 	}
@@ -323,8 +323,8 @@ func TestInterruptWithPage(t *testing.T) {
 	}
 }
 
-// With --step, Enter advances the session, and later keys must reach the --stay prompt. That prompt must move to
-// another node when its own dies, and "quit" must end the demo.
+// With --step, Enter must advance the session. Once it ends, keystrokes must go to the prompt that --stay opens. The
+// prompt must move to another node if its node dies, and "quit" must end the demo.
 func TestPromptAfterSession(t *testing.T) {
 	t.Parallel()
 	d, keyboard, await := startInTerminal(t, "--stay", "--step", "--no-color", sessionFile(t, "start larry gary\nlarry> spaces\n"))

@@ -52,16 +52,17 @@ func startBrowser(t testing.TB) context.Context {
 	t.Cleanup(stop)
 	browser, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)
-	testkit.Needs(t, "a Chromium that starts", chromedp.Do(browser)) // its sandbox needs user namespaces
+	testkit.Needs(t, "a Chromium that starts", chromedp.Do(browser)) // can fail if its sandbox can't create user namespaces
 	return browser
 }
 
-// A tab is a browser tab showing a live page or the site. Tests drive it with press and do, and inspect it by passing
-// JavaScript to await and evaluate, usually through the observer in testdata/page.js. Errors fail the test.
+// A tab is a browser tab showing a node's live page or the project's site. Tests drive it with the press and do
+// methods, and inspect it by passing JavaScript to await and evaluate. That JavaScript usually calls the observer
+// object in testdata/page.js. Errors fail the test.
 type tab struct {
 	t      testing.TB
 	ctx    context.Context
-	close  func() // closes the tab early, stopping the site's cluster if it runs one
+	close  func() // closes the tab early, which stops any cluster simulated in it
 	server string // name of the node that serves the page
 
 	mu       sync.Mutex
@@ -100,7 +101,6 @@ func openAddress(t testing.TB, browser context.Context, server, address string) 
 	return p
 }
 
-// call wraps a DevTools protocol command as an action.
 func call[P, R any](command cdp.Command[P, R], params P) chromedp.Action[chromedp.Void] {
 	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, command, params)
@@ -209,8 +209,8 @@ func (p *tab) send(keys ...string) {
 			p.do(call(input.InsertText, input.InsertTextParams{Text: k}))
 			continue
 		}
-		// kb.Encode's separate char event would insert the character even if the page handled the keydown. Fold it into
-		// the keydown, as a real keyboard does.
+		// kb.Encode returns a separate char event, which would insert the character even if the page handled the
+		// keydown. Send the text with the keydown instead, as a real keyboard does.
 		r, _ := utf8.DecodeRuneInString(k)
 		events := kb.Encode(r)
 		down, up := events[0], events[len(events)-1]
@@ -221,7 +221,8 @@ func (p *tab) send(keys ...string) {
 	}
 }
 
-// stepBackTo fails the test unless expression was true at some earlier moment. It then returns to the live view.
+// stepBackTo rewinds the page's history until expression is true, and fails the test if it never is. It then returns to
+// the live view.
 func (p *tab) stepBackTo(what, expression string) {
 	p.t.Helper()
 	if !p.stepBack(expression) {

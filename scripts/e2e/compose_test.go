@@ -106,7 +106,7 @@ func (c *composition) forSubtest(t *testing.T) *composition {
 // shell returns a bash command in which "docker-compose" works with any version of Compose.
 func (c *composition) shell() *exec.Cmd {
 	sh := exec.CommandContext(c.t.Context(), "bash")
-	if c.compose[0] == "docker" { // Compose is a plugin here, so define the old name
+	if c.compose[0] == "docker" { // Compose is a Docker plugin here, so define docker-compose as a function
 		sh.Args = append(sh.Args, "-c", `docker-compose() { docker compose "$@"; }; export -f docker-compose; exec bash`)
 	}
 	sh.Env = c.env
@@ -120,7 +120,6 @@ func (c *composition) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// up starts the named services, or all of them if none is named.
 func (c *composition) up(names ...string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)

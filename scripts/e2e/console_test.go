@@ -60,7 +60,8 @@ func (c consoleCommand) matches(answer string) bool {
 	return regexp.MustCompile(want + `\s*$`).MatchString(answer)
 }
 
-// runConsole runs a page's commands in shell. Each must succeed within patience and print what the page shows.
+// runConsole runs the commands from a Markdown page in shell. Each must succeed and print what the page shows. patience
+// is the timeout for each command.
 func runConsole(t *testing.T, page string, shell *exec.Cmd, patience time.Duration) {
 	t.Helper()
 	in, err := shell.StdinPipe()

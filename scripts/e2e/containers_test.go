@@ -33,8 +33,8 @@ func (f resultTable) addSize(what string, bytes int) {
 	f.AppendRow(table.Row{what, strconv.FormatFloat(float64(bytes)/1e6, 'f', 1, 64) + " MB"})
 }
 
-// Every command in docs/containers.md must work and print what the page shows. Further subtests measure the cluster and
-// check that a volume preserves the lot.
+// Every command in docs/containers.md must work and print what the page shows. The other subtests check that the
+// cluster recovers from container failures, and that a volume preserves the lot.
 func TestContainers(t *testing.T) {
 	c := newComposition(t)
 	t.Run("page", func(t *testing.T) { runConsole(t, "docs/containers.md", c.shell(), containerTimeout) })
@@ -111,7 +111,7 @@ func (c *composition) measure() {
 			t.Errorf("%s has %s", k.name, got)
 		}
 	}
-	gary.mustRun("rebalance") // give every node a gate, so that there is one to fail over
+	gary.mustRun("rebalance") // so that larry has a gate to fail over when it is killed
 	c.awaitCluster()
 
 	t.Log("kill larry")

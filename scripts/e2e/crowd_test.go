@@ -33,7 +33,7 @@ type crowd struct {
 	mu          sync.Mutex // guards log
 	log         strings.Builder
 	story       string
-	hasDiffered bool // a replay ended with a different set of vehicles
+	hasDiffered bool // replaying the story ended with a different set of vehicles
 }
 
 var crowdNames = []string{"ann", "ben", "cay", "dan", "eve"}
@@ -81,7 +81,7 @@ func (c *crowd) awake() []string {
 // improvise runs a random mix of commands and disturbances, then saves the output of "story" in c.story.
 func (c *crowd) improvise(ctx context.Context) (err error) {
 	for range 8 + c.rand.IntN(12) {
-		// Think time. A quarter of the lines follow immediately, as if pasted.
+		// Simulate a user's think time. A quarter of the commands follow immediately, as if pasted.
 		wait.For(ctx, []time.Duration{time.Millisecond, 300 * time.Millisecond, time.Second, 3 * time.Second}[c.rand.IntN(4)])
 		if c.rand.IntN(5) < 2 {
 			if err := c.disturb(ctx); err != nil {
@@ -153,7 +153,7 @@ func (c *crowd) disturb(ctx context.Context) error {
 	return nil
 }
 
-// heal runs a command that may resume nodes, and updates c.paused.
+// heal runs line at a random awake node. It then updates c.paused, since the command may have resumed a node.
 func (c *crowd) heal(ctx context.Context, line string) {
 	c.types(ctx, c.pick(c.awake()...), line)
 	c.notePauses(ctx)
@@ -165,8 +165,8 @@ func (c *crowd) notePauses(ctx context.Context) {
 	c.paused = slices.DeleteFunc(c.paused, func(name string) bool { return !strings.Contains(faults, "pause "+name) })
 }
 
-// startOrEnd starts the named node if it is down, and otherwise stops or kills it. at names the node that runs
-// "kill-node", which is itself never stopped.
+// startOrEnd starts the named node if it is down, and otherwise stops or kills it. Any "kill-node" command is typed at
+// the node at, so that node is always left running.
 func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a start or an end", 30*time.Second)
 	defer cancel()
@@ -191,7 +191,6 @@ func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	return err
 }
 
-// restartAll kills all running nodes, then restarts them one at a time.
 func (c *crowd) restartAll(ctx context.Context) (err error) {
 	names := c.nodes.Running()
 	c.note("kill all")

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	testkit.SetParallel(4)
 	flag.Parse()
 	if testing.Short() && flag.Lookup("test.run").Value.String() == "" {
-		return // -short mustn't start processes, unless -run asks for them
+		return // these tests start processes, so -short skips them unless -run is given
 	}
 	// Run from the repository root, as the manual's commands do.
 	if err := os.Chdir("../.."); err != nil {
@@ -45,7 +45,8 @@ func runTests(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	parking = filepath.Join(dir, "parking")
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", parking, "parking/cmd/parking") // debug info doubles the link time
+	// -w omits debug info, which would double the link time.
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", parking, "parking/cmd/parking")
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
 		return 1
@@ -62,7 +63,7 @@ type demo struct {
 	lines   *bufio.Scanner // reads stdout, the transcript
 	stderr  strings.Builder
 
-	mayHaveOldWords bool // wantPass allows the note about an earlier release's wording
+	mayHaveOldWords bool // makes wantPass accept a note on stderr that the session uses an older release's wording
 }
 
 func startDemo(t *testing.T, args ...string) *demo {
@@ -116,8 +117,8 @@ func (d *demo) readUntil(t *testing.T, end string) string {
 	return text.String()
 }
 
-// awaitExit waits for the demo to exit and returns the unread part of the transcript. It checks the exit code, that the
-// temporary directory is empty, and that the processes listed in that part are gone.
+// awaitExit waits for the demo to exit and returns the rest of the transcript. It checks the exit code, and that the
+// demo left behind no temporary files and none of the processes listed in the returned text.
 func (d *demo) awaitExit(t *testing.T, code int) (transcript string) {
 	t.Helper()
 	transcript = d.readUntil(t, "")
@@ -152,7 +153,6 @@ func awaitGone(t *testing.T, pid int) {
 	testkit.Await(t, fmt.Sprintf("the process %d ends", pid), func() bool { return isGone(pid) })
 }
 
-// sessionFile writes text to a temporary session file and returns its path.
 func sessionFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "test"+scripts.Ext)
@@ -162,7 +162,6 @@ func sessionFile(t *testing.T, text string) string {
 	return path
 }
 
-// sessionText returns the text of a built-in session.
 func sessionText(t *testing.T, name string) string {
 	t.Helper()
 	f, err := scripts.Open(name)
@@ -209,7 +208,7 @@ func TestInvalidSessions(t *testing.T) {
 		{notes, notes + ": no session found on this page; put the steps in code blocks that start with ```parking"},
 		{os.TempDir(), "is a directory"},
 	} {
-		d := startDemo(t, "walkthrough", c.arg) // one invalid session stops the valid ones from playing too
+		d := startDemo(t, "walkthrough", c.arg) // the valid session must not play either
 		if got := d.awaitExit(t, 1); got != "" || !strings.Contains(d.stderr.String(), c.want) || strings.Count(d.stderr.String(), "\n") != 1 {
 			t.Errorf("demo %s prints\n%s%s", c.arg, got, d.stderr.String())
 		}
@@ -233,7 +232,7 @@ func TestSignalCleansUp(t *testing.T) {
 	}
 }
 
-// Ctrl-C must shut down even a node that is stopped by SIGSTOP.
+// Ctrl-C must shut down every node, even one that is suspended by SIGSTOP.
 func TestStoppedNodeIsCleanedUp(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, waitingSession))

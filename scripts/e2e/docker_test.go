@@ -69,8 +69,8 @@ type pendingAwait struct {
 	err  error          // read only after receiving from done
 }
 
-// startAwait runs "await" in the background. It returns once the command has connected to the node, so that the time to
-// connect isn't measured.
+// startAwait runs "await" in the background. It returns once the command has connected to the node, so that timings
+// exclude the connection setup.
 func (c *container) startAwait(condition string) *pendingAwait {
 	c.t.Helper()
 	line := fmt.Sprintf("await %s %v", condition, containerTimeout)
@@ -99,7 +99,7 @@ func (c *container) startAwait(condition string) *pendingAwait {
 	return w
 }
 
-// wait waits for the command to succeed, and returns how long after begin it did.
+// wait blocks until the command succeeds, and returns the time from begin to its exit.
 func (w *pendingAwait) wait(begin time.Time) time.Duration {
 	w.t.Helper()
 	end := <-w.done
@@ -109,7 +109,7 @@ func (w *pendingAwait) wait(begin time.Time) time.Duration {
 	return end.Sub(begin)
 }
 
-// await blocks until each condition has held in turn, using the node's own "await" command.
+// await runs the node's "await" command for each condition in turn.
 func (c *container) await(conditions ...string) {
 	c.t.Helper()
 	for _, condition := range conditions {
@@ -123,7 +123,6 @@ func (c *container) address() string {
 	return c.inspect("{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}")
 }
 
-// probe returns the status code and body of an HTTP health check.
 func (c *container) probe(ctx context.Context, path string) (status int, text string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.address()+":9102"+path, nil)
 	if err != nil {
@@ -149,7 +148,7 @@ func (c *container) awaitReady(begin time.Time) time.Duration {
 	return time.Since(begin)
 }
 
-// awaitNotReady polls /readyz until it fails with a reason containing why.
+// awaitNotReady polls /readyz until it returns 503 with the text why in the body.
 func (c *container) awaitNotReady(why string) {
 	c.t.Helper()
 	c.eventually("unready because of: "+why, func(ctx context.Context) (bool, string) {
@@ -199,7 +198,8 @@ func (c *container) logs() (all []logLine, err error) {
 	return all, nil
 }
 
-// awaitLog returns the last log line that matches pattern. It waits for one because "docker logs" lags behind the node.
+// awaitLog returns the last log line that matches pattern. It polls until there is a match, because "docker logs" lags
+// behind the node.
 func (c *container) awaitLog(pattern string) (last logLine) {
 	c.t.Helper()
 	want := regexp.MustCompile(pattern)

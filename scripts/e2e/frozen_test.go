@@ -8,8 +8,9 @@ import (
 	"parking/repl/lab/session"
 )
 
-// In the "frozen" session, the woken node's command races with the news that its gate has moved. Under Raft, the
-// session must also pass if the news wins, yet still fail if the old owner records the vehicle.
+// In the "frozen" session, larry wakes from a pause and runs a command for a gate that has since moved. It occasionally
+// learns of the move first. Under Raft, the session must pass in that order too, but must still fail if larry records
+// the vehicle itself.
 func TestFrozenWhenNewsArrivesFirst(t *testing.T) {
 	t.Parallel()
 	const late, news = `larry> gate 1 enter "LATE 1"`, "gary> resume larry\ngary> await members 3\nlarry> await converged\n"

@@ -60,8 +60,8 @@ func TestGradingWithoutProgress(t *testing.T) {
 	}
 }
 
-// Grading builds the buggy program from the user's clone, which may differ from the running program. A failure caused
-// by that difference must not be mistaken for the planted bug.
+// The grader plants a bug in the user's clone, whose source may differ from the running program. If an answer fails
+// because of that difference, the grader must not credit it with finding the bug.
 func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	t.Parallel()
 	clone := t.TempDir()
@@ -87,9 +87,9 @@ func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	}
 }
 
-// An election can hide lesson 10's bug, so the judge must retry an answer whose last change went unconfirmed. One that
-// merely misses the bug gets no second chance. Here the "buggy" program is the real one on the first run, and then
-// fails to start.
+// A Raft election can hide lesson 10's planted bug, and leaves the answer's last change unconfirmed when it does. The
+// judge must retry such an answer, but not one that simply misses the bug. The fake buggy program here behaves
+// correctly on the first run and fails to start on the second, so only a retry exposes it.
 func TestBugThatHidesOnce(t *testing.T) {
 	t.Parallel()
 	const program = `#!/bin/sh
@@ -128,8 +128,8 @@ exec %q "$@"
 	}
 }
 
-// A wrong answer that doesn't wait for the takeover must be rejected even if the machine stalls for long enough that
-// the takeover happens anyway.
+// An answer to lesson 6 must wait for the other nodes to take over larry's gates. One that doesn't must be rejected,
+// even if the machine stalls for so long that the takeover happens anyway.
 func TestStallDoesNotPassWrongAnswer(t *testing.T) {
 	playInParallel(t)
 	const stall = 4 * time.Second

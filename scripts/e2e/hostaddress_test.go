@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// When a laptop's IP address changes, its node must tell the user, and its peer must report it as failed only once.
-// When the old address returns, the node must rejoin with its lot intact.
+// When a laptop's IP address changes, its node must tell the user, and the other node must report the failure only
+// once. When the old address returns, the laptop's node must rejoin with its lot intact.
 func TestMachinesChangeAddress(t *testing.T) {
 	needHosts(t)
 	t.Parallel()
@@ -36,8 +36,8 @@ func TestMachinesChangeAddress(t *testing.T) {
 	}
 }
 
-// On a Wi-Fi network with client isolation, gary and harry can reach the wired larry but not each other. Both must
-// report the address they can't connect to.
+// On a Wi-Fi network with client isolation, gary and harry can reach larry, which is wired, but not each other. Both
+// must report the address they can't connect to.
 func TestMachinesIsolatedByNetwork(t *testing.T) {
 	needHosts(t)
 	t.Parallel()

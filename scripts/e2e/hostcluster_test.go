@@ -27,11 +27,11 @@ type hostCluster struct {
 	hosts map[string]*host
 }
 
-// hostNames lists the nodes. The others join the first.
+// hostNames lists the cluster's nodes. gary and harry join through larry.
 var hostNames = []string{"larry", "gary", "harry"}
 
-// startHosts starts a cluster and waits until the nodes agree and each runs a gate. The "what" label must differ
-// between parallel tests.
+// startHosts starts a cluster, and waits until the nodes agree and each runs a gate. The what argument goes into
+// namespace names, so it must differ between parallel tests.
 func startHosts(t *testing.T, what string) *hostCluster {
 	t.Helper()
 	dir := testkit.ShortDir(t)
@@ -103,7 +103,8 @@ func (c *hostCluster) eventually(what string, condition func() bool) time.Durati
 	return time.Since(begin)
 }
 
-// watch polls condition for d. It tolerates lapses of up to hostTimeout, and returns the length of the longest.
+// watch polls condition for d, and returns the longest time for which it was false. It fails the test if condition
+// stays false for hostTimeout.
 func (c *hostCluster) watch(d time.Duration, what string, condition func() bool) (longestFailure time.Duration) {
 	c.t.Helper()
 	end := time.After(d)
@@ -145,7 +146,6 @@ func (c *hostCluster) powerOff(name string) error {
 	return c.kill(name)
 }
 
-// kill sends SIGKILL to a host's node and waits for it to exit.
 func (c *hostCluster) kill(name string) error {
 	if err := c.hosts[name].Signal(syscall.SIGKILL); err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A faultMethod is one way of injecting each kind of fault.
+// A faultMethod injects a fixed set of faults, using either packet filters or parking's commands.
 type faultMethod struct {
 	name      string
 	partition func(*hostCluster) error // separates larry from gary and harry
@@ -18,7 +18,6 @@ type faultMethod struct {
 	heal      func(*hostCluster) error // removes all faults
 }
 
-// packetFilters injects faults in the kernel, mostly with nftables rules.
 func packetFilters() faultMethod {
 	each := func(c *hostCluster, rules map[string]string) error {
 		for _, name := range hostNames {

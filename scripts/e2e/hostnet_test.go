@@ -98,7 +98,6 @@ func (h *hostNetwork) addNamespace(name string) error {
 	return nil
 }
 
-// remove deletes the namespaces, and with them their interfaces.
 func (h *hostNetwork) remove() {
 	for _, name := range h.names {
 		_ = run("", "ip", "netns", "del", h.prefix+name)
@@ -127,8 +126,8 @@ func (h *hostNetwork) filter(host string, rules ...string) error {
 		}`, "nft", "-f", "-")
 }
 
-// writeWrapper writes a script that runs program on host, and returns its path. The script uses exec, so its process ID
-// is the program's.
+// writeWrapper writes a script that runs program on host, and returns its path. The script uses exec, so that program
+// keeps the script's PID.
 func (h *hostNetwork) writeWrapper(t *testing.T, dir, host, program string) string {
 	t.Helper()
 	path := filepath.Join(dir, "on-"+host)

@@ -61,8 +61,8 @@ func (h *host) failures() []failure {
 	return slices.Clone(h.reported)
 }
 
-// failureReason returns the reason in the node's latest report that name failed. It waits for a report because
-// "members" can show the failure before the event arrives.
+// failureReason returns the reason that this node last gave for declaring the named peer failed. It waits for the
+// failure event, which can arrive after "members" already shows the failure.
 func (h *host) failureReason(name string) string {
 	for end := time.Now().Add(hostTimeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		for _, f := range slices.Backward(h.failures()) {

@@ -37,7 +37,7 @@ func TestHosts(t *testing.T) {
 	t.Parallel()
 	methods := []faultMethod{packetFilters(), promptCommands()}
 	results := make([]*scenarioResults, len(methods))
-	t.Run("methods", func(t *testing.T) { // waits for both parallel subtests
+	t.Run("methods", func(t *testing.T) { // groups the parallel subtests, so that both finish before the comparison
 		for i, method := range methods {
 			t.Run(method.name, func(t *testing.T) {
 				t.Parallel()

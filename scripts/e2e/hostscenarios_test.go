@@ -35,7 +35,8 @@ func healAndCheck(t *testing.T, c *hostCluster, method faultMethod, r *scenarioR
 	r.addTime(what+", healed: equal digests too", time.Since(begin))
 	c.eventually("all agree on one node for each gate", c.agree)
 	r.addTime(what+", healed: one owner per gate too", time.Since(begin))
-	// A suspicion raised during the fault can still make SWIM declare a node failed after the heal.
+	// A node suspected during the fault can still be declared failed after the heal, so allow time for that to happen
+	// and clear.
 	if relapse := c.watch(2*time.Second, "all agree again", c.agree); relapse > 0 {
 		t.Logf("%s: after the heal the nodes disagreed again for %v", what, relapse)
 	}
@@ -145,8 +146,8 @@ func playOneWay(t *testing.T, c *hostCluster, method faultMethod, r *scenarioRes
 	c.watch(watchTime, "all see each other by harry", c.agree)
 	r.observe("harry passes on what they say, so all see each other alive")
 	healAndCheck(t, c, method, r, "one-way cut")
-	// These plates are logged but not compared, as they depend on the method: packet filters may let a stream's first
-	// bytes through, while parking's faults stop it immediately.
+	// Which unanswered entries got through depends on the fault method, so log them without comparing. Packet filters
+	// may let a stream's first bytes through, while parking's faults stop it immediately.
 	t.Logf("larry has these vehicles, although their entry got no answer: %s", c.hosts["larry"].unknownPlates())
 }
 

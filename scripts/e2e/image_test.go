@@ -55,8 +55,8 @@ func TestImagesAreEqual(t *testing.T) {
 	}
 }
 
-// Docker must ignore the same files as Git. Leaving out a tracked file would make Go stamp the build as modified, and
-// files that Git ignores can be large.
+// Docker must ignore the same files as Git. If it ignored a tracked file, Go would stamp the build as modified. If it
+// copied the files that Git ignores, the build context could be large.
 func TestDockerignoreMatchesGitignore(t *testing.T) {
 	t.Parallel()
 	var want, got []string
@@ -87,7 +87,6 @@ type composeService struct {
 	Environment map[string]string `yaml:"environment"`
 }
 
-// parseMebibytes returns the size at the end of a setting such as "size=40m" or "60MiB".
 func parseMebibytes(t *testing.T, setting string) int {
 	t.Helper()
 	m := regexp.MustCompile(`([0-9]+)(m|MiB)$`).FindStringSubmatch(setting)
@@ -144,8 +143,8 @@ func TestComposeVolumes(t *testing.T) {
 	}
 }
 
-// Archives and images get their licences from scripts/licences, so it must collect one for Go and for every module
-// linked into the binary.
+// scripts/licences must collect a licence for Go and for every module linked into the binary, because release archives
+// and images ship its output.
 func TestLicences(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	t.Parallel()

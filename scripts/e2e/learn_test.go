@@ -32,7 +32,8 @@ func learnCommand(t *testing.T, args ...string) *exec.Cmd {
 	return c
 }
 
-// goVariables returns the environment variables that let a child with a different home directory reuse the user's Go caches.
+// goVariables returns environment variables that let a child process reuse the user's Go caches despite having a
+// different home directory.
 func goVariables(t *testing.T) (env []string) {
 	t.Helper()
 	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "CGO_ENABLED", "CC").Output()
@@ -46,9 +47,9 @@ func goVariables(t *testing.T) (env []string) {
 	return env
 }
 
-// Each lesson's sample answer must pass with real processes. For the lessons named by -exercises, the test also grades
-// the other stored answers, and runs them all against the lesson's planted bug, which is slow to build. Package
-// repl/lab/tab grades all answers in virtual time, but without the bugs.
+// Each lesson's sample answer must pass with real processes. Building a lesson's planted bug is slow, so that happens
+// only for the lessons named by -exercises, whose other stored answers are then graded too. Package repl/lab/tab grades
+// all answers in virtual time, but without the bugs.
 func TestExercises(t *testing.T) {
 	t.Parallel()
 	for _, l := range session.Lessons() {
@@ -87,8 +88,8 @@ func wantSolved(t *testing.T, l session.Lesson) {
 	}
 }
 
-// wantSolvedWithoutBug uses the judge rather than "parking demo" because a resumed node sometimes hears from its peers
-// before it runs its queued command, and only the judge retries in that case.
+// wantSolvedWithoutBug checks l's sample answer without building the planted bug. It uses the judge because "parking
+// demo" wouldn't retry when a resumed node happens to hear from its peers before running its queued command.
 func wantSolvedWithoutBug(t *testing.T, l session.Lesson) {
 	t.Helper()
 	script, err := parse(sessionFile(t, l.Answer))
@@ -112,8 +113,8 @@ func judgeConfig(t *testing.T) session.Config {
 	return cfg
 }
 
-// judgeAnswers grades a lesson's stored answers, which are model-labelled. Each file name says whether the answer is
-// right or wrong. A wrong one ends in a "# missing:" line, whose text the rejection must contain.
+// judgeAnswers grades a lesson's stored answers. A model labelled each one right or wrong, and the label is in the file
+// name. A wrong answer ends in a "# missing:" line, whose text the rejection must contain.
 func judgeAnswers(t *testing.T, lesson int) {
 	task, buggyExe := exercise.Of(lesson), ""
 	if task.Bug != "" {
@@ -149,8 +150,8 @@ func judgeAnswers(t *testing.T, lesson int) {
 }
 
 // A command typed at a paused node races with messages from its peers, so the judge must retry the session if that step
-// fails. It must not retry for any other step. Here "save" fails only once, because the test then creates the missing
-// directory.
+// fails, but not if any other step does. Here "save" fails on the first run only, because the test then creates the
+// missing directory.
 func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 	t.Parallel()
 	for before, isSolved := range map[string]bool{"gary> pause larry": true, "gary> read": false} {
@@ -178,8 +179,8 @@ func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	// Any line advances a slide, but the first question rejects "7". A wrong answer and five presses of Enter then
-	// reach step 8, since answering plays the question's commands and "await" needs no key.
+	// Any input advances a slide, so the "7"s lead to the first question, which has no such choice. "1" is a wrong answer,
+	// but it plays the question's commands. Five presses of Enter then reach step 8, since "await" steps need no key.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {
@@ -188,7 +189,8 @@ func TestLessonContinues(t *testing.T) {
 		}
 	}
 	second := learnCommand(t, "1", "--ui=false")
-	// Each line makes a prediction or plays a step. The prompt after the lesson ignores the leftover ones as comments.
+	// Each input line answers a question or advances a step. The lines start with "#" so that the prompt after the
+	// lesson ignores any left over.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
 	if err != nil {
@@ -233,7 +235,8 @@ func TestWrongAnswerToExercise(t *testing.T) {
 	}
 }
 
-// Outside a clone, an exercise that needs a planted bug must say so before playing anything.
+// Planting a bug requires a clone of the repository. Without one, grading such an exercise must say so before playing
+// anything.
 func TestExerciseWithoutSource(t *testing.T) {
 	t.Parallel()
 	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))

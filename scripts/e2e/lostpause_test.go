@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Until it exits, a paused process must remain resumable and appear in "faults", even if the runtime directory stops
-// listing it as a neighbour.
+// A paused process must stay listed in "faults" and be resumable until it exits. That must hold even if other nodes
+// can't discover it in the runtime directory, as after a cookie rotation.
 func TestPauseOutlivesRegistration(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -66,7 +66,8 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 			c.check()
 			c.crash("ann")
 			c.start("ann")
-			c.must("ann", "partition ann | ben --keep") // writes a note file, which triggers pruning of stale ones
+			// Keeping a fault writes a file in notes/, which makes ann prune the files of processes that have exited.
+			c.must("ann", "partition ann | ben --keep")
 			c.check()
 			c.must("ann", "heal")
 		},
@@ -127,7 +128,6 @@ func TestPauseOfStranger(t *testing.T) {
 	})
 }
 
-// startWithPause starts ann and ben, and makes ann pause ben.
 func startWithPause(t *testing.T) *pauseCluster {
 	c := &pauseCluster{t: t, env: testkit.Env(t), nodes: make(map[string]*pauseNode)}
 	c.start("ann")

@@ -78,7 +78,7 @@ func (m *machine) mustRun(args ...string) string {
 	return out
 }
 
-// serve starts a node and waits for it to be ready. It runs until stop is called or the test ends.
+// serve starts a node and waits for it to be ready. The node runs until stop is called or the test ends.
 func (m *machine) serve(name string, args ...string) (stop func(), logText func() string) {
 	m.t.Helper()
 	p := testkit.Start(m.t, m.command(append([]string{"serve", "--sname", name, "--metrics", "off", "--profile", "laptop"}, args...)...))
@@ -98,7 +98,7 @@ func (m *machine) startNameServer(ip string) *dnstest.Server {
 	var udp net.PacketConn
 	var tcp net.Listener
 	failed := make(chan error)
-	go func() { // never unlocks its thread, which is left in the machine's namespace
+	go func() { // stays locked to its thread, so that no other goroutine runs in the machine's namespace
 		runtime.LockOSThread()
 		failed <- func() error {
 			space, err := os.Open("/run/netns/" + m.net.prefix + m.name)
@@ -154,7 +154,7 @@ func TestMachines(t *testing.T) {
 		larrys.t, garys.t = t, t
 		stop, _ := larrys.serve("larry")
 		_, log := garys.serve("gary", "--join", at)
-		garys.awaitText(log, "start it there with") // may be logged before or after "ready"
+		garys.awaitText(log, "start it there with") // the hint may be logged after "ready", so wait for it
 		flag := regexp.MustCompile(`start it there with (--bind) ([0-9.:]+)`).FindStringSubmatch(log())
 		if flag == nil {
 			t.Fatalf("gary does not print what to type on larry's machine:\n%s", log())
@@ -186,8 +186,8 @@ func TestMachines(t *testing.T) {
 	})
 }
 
-// testClassroom follows "A classroom" in docs/clusters.md, which shows the teacher's command and the one that it prints
-// for the students.
+// testClassroom follows "A classroom" in docs/clusters.md. That section shows two commands: the teacher's, and the join
+// command that the teacher's node prints for the students.
 func testClassroom(t *testing.T, teacher, student *machine) {
 	_, section, _ := strings.Cut(readRepoFile(t, "docs/clusters.md"), "\n## A classroom\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -207,7 +207,7 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	if !regexp.MustCompile(`(?m)^ (gary|harry) +` + regexp.QuoteMeta(student.net.ip(student.name)) + `:7946 +alive`).MatchString(out) {
 		t.Error("no student has joined at port 7946, for which the page opens the firewalls")
 	}
-	// A name stays reserved for its computer after the node leaves.
+	// After a node leaves, its name must stay reserved for the same computer, so only the student gets "moe" again.
 	for _, start := range []struct {
 		at   *machine
 		name string
@@ -218,11 +218,11 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	}
 }
 
-// open starts an interactive node, leaves it idle at its prompt and waits for it to print want. text returns its output
-// so far.
+// open starts an interactive node, waits for it to print want, and leaves it idle at its prompt. The returned function
+// gives the node's output so far.
 func (m *machine) open(want string, args ...string) (text func() string) {
 	c := m.command(args...)
-	if _, err := c.StdinPipe(); err != nil { // keep stdin open
+	if _, err := c.StdinPipe(); err != nil { // keep stdin open, so that the prompt doesn't see EOF
 		m.t.Fatal(err)
 	}
 	p := testkit.Start(m.t, c)
@@ -230,8 +230,8 @@ func (m *machine) open(want string, args ...string) (text func() string) {
 	return p.Log.String
 }
 
-// awaitText waits up to hostTimeout for printed to contain want, and reports whether it did. A timeout fails the test
-// without stopping it.
+// awaitText waits up to hostTimeout for printed() to contain want, and reports whether it did. On a timeout it calls
+// t.Errorf.
 func (m *machine) awaitText(printed func() string, want string) bool {
 	m.t.Helper()
 	hasPrinted := testkit.Poll(hostTimeout, func() bool { return strings.Contains(printed(), want) })

@@ -15,14 +15,13 @@ import (
 	"parking/lot"
 )
 
-// A nodeView queries one node for its view of the cluster, wherever that node runs.
+// A nodeView queries one node for its view of the cluster, hiding how the test reaches that node.
 type nodeView struct {
 	t    testing.TB
 	name string
 	run  func(line string, out io.Writer) error // runs a command and writes its JSON answer to out
 }
 
-// ask runs a command and, unless answer is nil, decodes the result into it.
 func (v *nodeView) ask(line string, answer any) error {
 	var out bytes.Buffer
 	if err := v.run(line, &out); err != nil {
@@ -51,7 +50,7 @@ func (v *nodeView) outcome(line string) string {
 	return string(lot.CodeOf(err))
 }
 
-// get is like ask, but an error fails the test without stopping it.
+// get is like ask, but reports an error with t.Errorf.
 func (v *nodeView) get(line string, answer any) {
 	v.t.Helper()
 	if err := v.ask(line, answer); err != nil {
@@ -111,7 +110,8 @@ func (v *nodeView) read() (r readAnswer) {
 
 func (v *nodeView) digest() string { return v.read().Digest }
 
-// unknownPrefix marks plates that may or may not be in the lot, because a fault can interrupt their entry.
+// unknownPrefix marks the plates of vehicles that may or may not end up in the lot, because a fault can interrupt the
+// command that admits them.
 const unknownPrefix = "MAYBE"
 
 // plates returns the node's plates, except those with unknownPrefix. A suffix such as "+1" counts a vehicle's conflicts.
@@ -137,8 +137,8 @@ func (v *nodeView) unknownPlates() (plates []string) {
 	return plates
 }
 
-// agree reports whether the nodes have equal digests, see the same single owner for each gate, and list exactly each
-// other as alive. It queries them concurrently.
+// agree reports whether the nodes have equal digests, see the same single owner for each gate, and consider exactly
+// these nodes alive.
 func agree(all []*nodeView) bool {
 	var names []string
 	for _, v := range all {

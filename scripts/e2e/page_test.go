@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The live page must show what really happens in the cluster. Two of the three nodes have their page open, and the
-// steps build on one another.
+// The live page must show what really happens in the cluster. The test opens the pages of two of the three nodes. Each
+// step builds on the previous ones.
 func TestPage(t *testing.T) {
 	t.Parallel()
 	c := newPageTest(t, "crdt")
@@ -84,7 +84,7 @@ func (c *pageTest) testHeal() {
 
 // testDeath kills harry, and checks that the pages show its gate failing over.
 func (c *pageTest) testDeath() {
-	// The move fails if harry already has the gate, or if another node is moving it.
+	// Retry until harry owns gate 4, because the move fails while another node is moving that gate.
 	for end := time.Now().Add(testkit.Patience); !strings.HasSuffix(c.larry.gateOwners(), " harry") && time.Now().Before(end); {
 		_ = c.larry.ask("gate 4 move harry", nil)
 	}

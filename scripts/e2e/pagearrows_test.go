@@ -21,9 +21,9 @@ type arrow struct {
 
 // A record holds when each node got each change and when links were cut, as reconstructed from a page's events.
 type record struct {
-	made  map[string]bool // dots of the changes made while the page was open
+	made  map[string]bool // IDs (dots) of the changes made while the page was open
 	had   map[[2]string]float64
-	since map[string]float64 // start time of each cut still in effect
+	since map[string]float64 // for each link that is still cut, when the cut began
 	cuts  []cut
 }
 
@@ -79,7 +79,7 @@ func (r *record) receive(node, dot string, at float64) {
 	}
 }
 
-// expand lists the individual dots in ranges such as "larry/5677abcd:100-102".
+// expand lists the individual change IDs (dots) in ranges such as "larry/5677abcd:100-102".
 func expand(ranges []string) (dots []string) {
 	for _, text := range ranges {
 		i := strings.LastIndexByte(text, ':') + 1
@@ -122,7 +122,8 @@ func (c *pageTest) testDetour() {
 	c.awaitLots(c.everywhere("ABC 123"))
 }
 
-// testArrows checks that no page has drawn an impossible message.
+// testArrows checks that no page has drawn an impossible message, such as one that crosses a cut link or carries a
+// change that its sender didn't have yet.
 func (c *pageTest) testArrows() {
 	for _, p := range c.tabs {
 		r := newRecord(evaluate[[]watch.Event](p, "observer.events"))

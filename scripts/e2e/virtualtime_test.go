@@ -19,7 +19,8 @@ var needsProcesses = regexp.MustCompile(`(?m)^\W*\w+> (pause|cookie|save|load)\b
 // inVirtualTime runs f in a synctest bubble, where a busy machine can't cause timeouts.
 func inVirtualTime(t *testing.T, f func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
-		defer time.Sleep(time.Minute) // virtual time stops on return, so let probes and delayed packets finish first
+		// Virtual time stops when this function returns, so let probes and delayed packets finish first.
+		defer time.Sleep(time.Minute)
 		f(t)
 	})
 }
@@ -34,8 +35,8 @@ func simulate(t *testing.T, script *session.Script, opt session.Options, ledger 
 	return session.Play(t.Context(), opt, script, nodes, ledger).Err
 }
 
-// wantSimulatedPass fails the test unless the session at path passes in virtual time, under the ledger it asks for or
-// else crdt. It returns the notes printed along the way.
+// wantSimulatedPass fails the test unless the session at path passes in virtual time. It uses the CRDT ledger unless
+// the session asks for another, and returns any notes that were printed.
 func wantSimulatedPass(t *testing.T, path string) (notes string) {
 	script, err := parse(path)
 	if err != nil {
