@@ -46,8 +46,8 @@ func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 	}
 }
 
-// A write with too few acknowledgements must report an unknown outcome within about two seconds, and stay recorded on
-// its own node.
+// A write that gets too few acknowledgements must report an unknown outcome within about two seconds. The writing node
+// must still keep it.
 func TestTooFewAcknowledgements(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -75,7 +75,6 @@ func TestTooFewAcknowledgements(t *testing.T) {
 	})
 }
 
-// Config.Ack must apply by default, and WithAck must override it.
 func TestConfiguredAck(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Ack = 1 })

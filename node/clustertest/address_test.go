@@ -46,8 +46,8 @@ func (o olderNode) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 	return reply, err
 }
 
-// A node whose address the members can't reach must be refused, and told which flag to change. Both sides check, so
-// this must work even if the member runs an older release.
+// A joiner whose address the members can't reach must be refused, and told which flag to change. The joiner checks this
+// too, so it must work even if the member runs an older release.
 func TestUnreachableAddressIsRefused(t *testing.T) {
 	needsRealNetwork(t)
 	for _, c := range []struct{ larry, gary, want string }{
@@ -86,7 +86,6 @@ func TestUnreachableAddressIsRefused(t *testing.T) {
 	}
 }
 
-// neighbour is a node.Directory that lists one other node.
 type neighbour struct{ name, addr string }
 
 func (neighbour) Publish(string, uint64) error { return nil }
@@ -95,8 +94,8 @@ func (d neighbour) Neighbours() ([]node.Neighbour, error) {
 	return []node.Neighbour{{Name: d.name, Addr: d.addr}}, nil
 }
 
-// A node that has joined a remote cluster must not also join a neighbour that listens only on loopback, where the other
-// machines can't reach it. It must tell its user about the neighbour once.
+// A node that has joined a remote cluster must not also join a local node that listens only on loopback, since the
+// other machines can't reach that one. It must report the skipped node once.
 func TestUnreachableNeighbour(t *testing.T) {
 	for _, c := range []struct{ moe, larry, gary string }{
 		{"127.0.0.1", "192.0.2.1", "192.0.2.2"},
@@ -112,7 +111,7 @@ func TestUnreachableNeighbour(t *testing.T) {
 			if n := gary.countNotices("moe"); n != 1 || gary.countAlive() != 2 || moe.countAlive() != 1 {
 				t.Errorf("gary lists %d, moe %d; gary announced %+v", gary.countAlive(), moe.countAlive(), gary.received(node.Notice))
 			}
-			if moe.countNotices("left alone") > 0 { // moe's own address is the problem, so it must not complain
+			if moe.countNotices("left alone") > 0 { // moe's own address is at fault, so moe must not report gary
 				t.Errorf("moe announced %+v", moe.received(node.Notice))
 			}
 		}))
@@ -160,7 +159,7 @@ func TestWrongAnnouncedAddress(t *testing.T) {
 	})
 }
 
-// When another machine refuses the connection, the notice must suggest using --bind there. A loopback address must get
+// When --join can't connect to another machine, the notice must suggest using --bind there. A loopback address must get
 // no such hint.
 func TestHintForOtherMachine(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {

@@ -37,7 +37,7 @@ func TestTransferBreaksOff(t *testing.T) {
 	}
 }
 
-// breakingTransport resets one outgoing connection: the one being read when the shared bytesLeft runs out.
+// breakingTransport counts bytesLeft down as its outgoing connections read, and resets the connection that takes it to zero.
 type breakingTransport struct {
 	member.Transport
 	bytesLeft *atomic.Int64

@@ -40,8 +40,8 @@ func (h cookieHook) Cookie(ctx context.Context, req *connect.Request[wire.Cookie
 	return h.around(ctx, req, func() (*connect.Response[wire.CookieReply], error) { return h.PeerHandler.Cookie(ctx, req) })
 }
 
-// If the node coordinating a rotation crashes midway, the survivors must agree on a cookie: the old one if the new one
-// was only staged, and otherwise the new one.
+// If the node coordinating a cookie rotation crashes midway, the survivors must agree on a cookie. They must keep the
+// old cookie if the crash follows the "stage" step, and switch to the new one after any later step.
 func TestRotatingNodeCrashes(t *testing.T) {
 	testkit.NeedsLong(t, "runs a cluster for each moment of a crash")
 	for _, after := range []string{"stage", "use", "drop"} {
@@ -130,7 +130,6 @@ func TestNodeMissesRotationStep(t *testing.T) {
 	}
 }
 
-// If one node is too old to rotate cookies, the rotation must be refused and leave the cookie unchanged.
 func TestRotationWithOlderNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.beforeRun = func(n *testNode) {

@@ -23,8 +23,8 @@ func (l *lab) startWithDefaults(size int, profile member.Profile) []*testNode {
 	return l.living()
 }
 
-// writeSteadily records count entries, gap apart, rotating through writers. It returns how long each took to reach
-// every node, sorted.
+// writeSteadily records count entries, taking turns among writers and sleeping for gap after each. It returns the time
+// each entry took to reach every node, sorted.
 func (l *lab) writeSteadily(writers []*testNode, count int, gap time.Duration) (latencies []time.Duration) {
 	l.t.Helper()
 	var mu sync.Mutex
@@ -57,8 +57,8 @@ func (l *lab) writeSteadily(writers []*testNode, count int, gap time.Duration) (
 	return latencies
 }
 
-// A busy cluster relays changes in gossip rounds rather than on receipt. Even with packet loss or a cut link, 90% must
-// still reach every node within half a second.
+// In a busy cluster, a node that misses a writer's packet has to wait for a gossip round or a pull. Even with packet
+// loss or a cut link, 90% of changes must reach every node within half a second.
 func TestBusyClusterDespiteFaults(t *testing.T) {
 	for _, c := range []struct {
 		size    int
@@ -88,7 +88,8 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 	}
 }
 
-// Nodes must compare digests often after gossip, except during a steady, loss-free stream of changes.
+// Nodes must compare digests often after gossip, in case some was lost. During a steady, loss-free stream of changes
+// they must compare rarely, since a loss would soon show up as a gap.
 func TestPullsDuringStream(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -121,8 +122,8 @@ func TestPullsDuringStream(t *testing.T) {
 	}
 }
 
-// A node that receives none of a writer's pushes sees no gaps, so it must keep pulling often even while the others
-// postpone their pulls.
+// Nodes postpone their pulls during a steady stream of changes. A node that receives none of the stream has no gap to
+// notice, so it must keep pulling often.
 func TestStreamThatNeverArrives(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.startWithDefaults(3, node.Laptop)
@@ -142,7 +143,7 @@ func TestStreamWithBrokenLink(t *testing.T) {
 		var pulls atomic.Int64
 		nodes[1].Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) })
 		l.writeSteadily(nodes[:1], 600, 100*time.Millisecond)
-		if got := pulls.Load(); got < 60 { // postponed pulls would total only 30
+		if got := pulls.Load(); got < 60 { // postponed pulls, one every two seconds, would total 30
 			t.Errorf("%d pulls in a minute, want more than one per second", got)
 		}
 	})

@@ -37,7 +37,6 @@ func (l *lab) failPulls(name string, fails func() bool) {
 	}
 }
 
-// cutAndRecord cuts the link between two nodes, then records 20 entries on the second.
 func (l *lab) cutAndRecord(larry, gary string) {
 	l.t.Helper()
 	l.cut([]string{larry}, []string{gary})
@@ -48,7 +47,7 @@ func (l *lab) cutAndRecord(larry, gary string) {
 	}
 }
 
-// While a joiner can't pull from a member with changes of its own, it must not report ready or run any gates.
+// A joiner must not report ready or run gates while it can't pull from a member that has changes nobody else has.
 func TestJoinerCatchesUpLater(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var pulls atomic.Int64

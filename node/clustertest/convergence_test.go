@@ -12,7 +12,6 @@ import (
 	"parking/node/core/replicate"
 )
 
-// faultyGossip drops, duplicates and delays events.
 type faultyGossip struct {
 	replicate.Gossip
 	mu              sync.Mutex
@@ -49,7 +48,7 @@ func (l *lab) disturbGossip(drop, duplicate float64, maxDelay time.Duration) {
 	}
 }
 
-// pushDirectly makes nodes started afterwards use fan-out. It overwrites l.configure.
+// pushDirectly overwrites l.configure so that nodes started afterwards use fan-out.
 func (l *lab) pushDirectly() { l.configure = func(c *node.Config) { c.Push = node.Fanout } }
 
 // Replicas must converge on exactly the recorded changes, however unreliable gossip is.
@@ -179,8 +178,8 @@ func TestPullSoonAfterChange(t *testing.T) {
 func TestEntryReachesAllNodesAtOnce(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster(names("node-", 5)...)
-		// Gossip misses a node about once in a thousand times, leaving the entry to a pull. Nodes pull often only after
-		// recent gossip, so this first entry may take a full pull interval.
+		// Gossip misses a node about once in a thousand times, and a pull then delivers the entry. Nodes pull often
+		// only after recent gossip, so this first entry gets a longer timeout.
 		if _, err := nodes[0].TrackEntry(t.Context(), "FIRST", 1); err != nil {
 			t.Fatal(err)
 		}
@@ -217,7 +216,7 @@ func TestBurstOfWrites(t *testing.T) {
 		if n := nodes[1].Spaces().Taken; n != 20000 {
 			t.Errorf("%d vehicles, want 20000", n)
 		}
-		l.start("late") // join straight after the burst
+		l.start("late")
 		t.Logf("a joiner right after: %v", l.settled(3*time.Second))
 	})
 }

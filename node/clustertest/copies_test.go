@@ -10,7 +10,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// A member must count as a copy of the lot only if it replies. Once a healthy one has, FindCopies must not wait for the rest.
+// FindCopies must count a member as holding the lot only if that member replies. After one healthy reply, it must not
+// wait for the rest.
 func TestOnlyAnsweringMembersAreCopies(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = useLAN
@@ -34,7 +35,8 @@ func TestOnlyAnsweringMembersAreCopies(t *testing.T) {
 	})
 }
 
-// A Raft voter that has lost its log must not count as a copy: it replies, but can't recover the lot without a quorum.
+// FindCopies must not count a Raft voter that has lost its log. The voter replies, but can't recover the lot without a
+// quorum.
 func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
@@ -52,7 +54,7 @@ func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
 	})
 }
 
-// A lagging Raft follower must count as a copy if it is merely slow, but not if it can't catch up, even while it is
+// FindCopies must count a lagging Raft follower that is merely slow, but not one that can't catch up, even if it is
 // listed as alive.
 func TestLaggingFollowerMustCatchUp(t *testing.T) {
 	useRaft := func(c *node.Config) { c.Ledger = node.RaftLedger }

@@ -25,8 +25,8 @@ func (l *lab) startTogether(size int) {
 	l.settled(10 * time.Second)
 }
 
-// Startup must stay within a budget of connections and pulls, and so must the pulls after a crash. These counts
-// determine how long a large cluster takes but, unlike timings, don't depend on the machine. Use -v to see them.
+// Startup must stay within a budget of connections and pulls, and recovery from a crash within a budget of pulls. These
+// counts determine a large cluster's speed but, unlike timings, don't depend on the machine. Use -v to see them.
 func TestCostOfStart(t *testing.T) {
 	for _, c := range []struct {
 		ledger             string
@@ -36,7 +36,7 @@ func TestCostOfStart(t *testing.T) {
 		{node.Ledger, 3, 20, 10},
 		{node.Ledger, 10, 200, 80},
 		{node.Ledger, 30, 3 * 30 * 29 / 2, 180},   // three connections per pair
-		{node.RaftLedger, 30, 4 * 30 * 29 / 2, 0}, // plus a peer.Lane for Raft messages
+		{node.RaftLedger, 30, 4 * 30 * 29 / 2, 0}, // one more per pair, for Raft messages
 	} {
 		t.Run(fmt.Sprint(c.ledger, "/", c.size), func(t *testing.T) {
 			if c.ledger == node.RaftLedger {
@@ -58,11 +58,12 @@ func TestCostOfStart(t *testing.T) {
 				}
 				time.Sleep(3 * time.Second) // let anti-entropy back off
 				pulls.Store(0)
-				ignore[l.owner(1)]() // stop counting its pulls, since its goroutines outlive the crash
+				ignore[l.owner(1)]() // don't count the victim's pulls: its goroutines outlive the crash
 				l.crash(l.owner(1).Name())
 				time.Sleep(100 * time.Millisecond)
 				t.Logf("%d pulls after a crash", pulls.Load())
-				if limit := int64(5 * c.size); pulls.Load() > limit { // per node: three for the failure, one reciprocal, one periodic
+				// Allow each node three pulls prompted by the crash, one in response to a peer's pull, and one periodic pull.
+				if limit := int64(5 * c.size); pulls.Load() > limit {
 					t.Errorf("%d pulls after a crash, want at most %d", pulls.Load(), limit)
 				}
 				t.Logf("settled after %v more", l.settled(3*time.Second))
@@ -71,7 +72,8 @@ func TestCostOfStart(t *testing.T) {
 	}
 }
 
-// When a member returns, every node must pull from it promptly, even in a large cluster where most of them don't watch it.
+// When a member returns from a partition, every node must get its changes promptly, even in a large cluster where most
+// nodes don't monitor it directly.
 func TestReturnToLargeCluster(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(cfg *node.Config) { cfg.Pull = time.Hour }

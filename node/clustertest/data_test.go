@@ -59,7 +59,7 @@ func (d *disks) cutPower(name string) {
 	d.byName[name] = d.byName[name].AfterPowerCut(d.rand)
 }
 
-// endAll saves the named nodes' histories, stops each node by calling how, and waits for them all to exit.
+// endAll saves the named nodes' histories, stops each node with how(name), and waits for them all to exit.
 func (d *disks) endAll(how func(name string), names ...string) {
 	var ended []*testNode
 	for _, name := range names {
@@ -107,8 +107,8 @@ func wantVehicles(t *testing.T, n *testNode, want int) {
 	}
 }
 
-// After every node has been killed or has left, restarting two of the three must bring the lot back, even if they start
-// minutes apart. The verdict must cover the earlier processes too.
+// After all three nodes are killed or leave, restarting two must bring the lot back, even if they start minutes apart.
+// The verdict must include the changes made before the restarts.
 func TestLotComesBack(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, ledger string) {
 		names := []string{"larry", "gary", "harry"}
@@ -136,8 +136,8 @@ func TestLotComesBack(t *testing.T) {
 	})
 }
 
-// While a change exists only on a dead node's disk, the verdict must be inconclusive. If the node comes back without
-// it, the verdict must be broken.
+// While a change exists only on a dead node's disk, the verdict must be inconclusive. If the node restarts without that
+// change, the verdict must be "broken".
 func TestVerdictOnDisks(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -161,7 +161,8 @@ func TestVerdictOnDisks(t *testing.T) {
 	})
 }
 
-// Raft without disks doesn't promise to survive the loss of a majority, so the verdict must still be "kept".
+// Without disks, Raft doesn't promise to keep the lot when a majority crashes, so the verdict after such a crash must
+// still be "kept".
 func TestVerdictAfterLostLogs(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
@@ -205,8 +206,8 @@ func TestNoticeOfVoterWithoutDisk(t *testing.T) {
 	})
 }
 
-// A CRDT node must warn when it merges the lot on its disk with an unrelated one from a cluster of the same name,
-// unless that lot is empty.
+// A CRDT node must warn when it merges its stored lot with an unrelated running lot of the same cluster name, unless
+// the running lot is empty.
 func TestNoticeOfOtherLot(t *testing.T) {
 	for running, want := range map[string]int{"its own": 0, "empty": 0, "another": 1} {
 		t.Run(running, func(t *testing.T) {
@@ -235,7 +236,7 @@ func TestNoticeOfOtherLot(t *testing.T) {
 	}
 }
 
-// A Raft node whose disk holds a different but unused lot must join the running one.
+// A Raft node must join the running lot even if its disk holds a different one, provided that the stored lot was never used.
 func TestUnchangedLotOnDiskJoins(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.RaftLedger, 0)
@@ -287,7 +288,6 @@ func TestVerdictAfterPowerCut(t *testing.T) {
 	}
 }
 
-// A bootedArchive is a history archive with a fake boot ID.
 type bootedArchive struct {
 	history.Archive
 	boot string
@@ -342,15 +342,15 @@ func TestNodeEndsAfterFailedSync(t *testing.T) {
 	})
 }
 
-// When all CRDT nodes die at once under load, every confirmed change must survive kill -9. A power cut may lose only
-// those confirmed in the last second.
+// When all CRDT nodes are killed at once under load, every confirmed change must survive. A power cut may lose only
+// changes confirmed in the last second.
 func TestDocumentSurvivesCrashes(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Spaces.Value = lot.MaxSpaces }
 		d, names := l.addDisks(node.Ledger, 2000), []string{"larry", "gary", "harry"}
 		all := d.startAll(names...)
 		for round := range 4 {
-			if d.rand.IntN(2) == 0 { // so that only larry's disk has its changes
+			if d.rand.IntN(2) == 0 { // so that larry's changes reach no other disk
 				d.cut(names[:1], names[1:])
 			}
 			var users sync.WaitGroup
@@ -413,8 +413,8 @@ func TestWholeStateReachesDisk(t *testing.T) {
 	})
 }
 
-// Each directory in testdata/data holds two nodes' files in one version of the format. Every later version must be able
-// to open them, so never change them.
+// Each directory in testdata/data holds two nodes' files in one version of the disk format. Every later release must be
+// able to open these files, so never change them.
 //
 //go:embed testdata/data
 var oldData embed.FS

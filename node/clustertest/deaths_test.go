@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// In a large cluster, each node has only three watchers. A crashed node's gates must still fail over quickly, even if
-// its watchers crash with it.
+// In a large cluster, only three peers watch each node for crashes. A crashed node's gates must still fail over
+// quickly, even if those three crash with it.
 func TestOwnerCrashesInLargeCluster(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		size := 40

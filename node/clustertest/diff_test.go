@@ -66,7 +66,7 @@ func (l *lab) isolate(n *testNode) {
 	time.Sleep(2 * time.Second)
 }
 
-// healAll heals all links with a command at n, and waits for the cluster to settle.
+// healAll runs "heal" for all links at n, and waits for the cluster to settle.
 func (l *lab) healAll(n *testNode) {
 	l.t.Helper()
 	l.healLinks(n, node.Selection{All: true})
@@ -209,7 +209,7 @@ func TestDiffRefusesUnreachableNodes(t *testing.T) {
 				t.Errorf("%s: %v, want %s", name, err, want.text)
 			}
 		}
-		l.cut([]string{"larry"}, []string{"harry"}) // a real outage, which unlike an injected cut blocks "diff" too
+		l.cut([]string{"larry"}, []string{"harry"}) // a real outage; "diff" bypasses only injected cuts
 		begin := time.Now()
 		if _, err := larry.Diff(t.Context(), "harry"); !errors.Is(err, lot.Unreachable) || time.Since(begin) > 5*time.Second {
 			t.Errorf("out of reach: %v after %v", err, time.Since(begin))

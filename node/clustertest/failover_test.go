@@ -78,7 +78,7 @@ func TestSuccessorCrashes(t *testing.T) {
 	})
 }
 
-// An owner that goes silent refuses no connections, so failover must fall back on SWIM.
+// A silent node doesn't refuse connections as a crashed one does, so failover must fall back on SWIM's timeouts.
 func TestGateOwnerHangs(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -101,7 +101,6 @@ func TestLiveNodeListedAsFailed(t *testing.T) {
 	})
 }
 
-// The last survivor must run all the gates.
 func TestAllButOneCrash(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster(names("node-", 5)...)

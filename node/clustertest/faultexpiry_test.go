@@ -10,7 +10,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// Restarting a node must clear the faults on its links, and only those. The other nodes must report them as healed.
+// Restarting a node must clear the faults on its own links and no others. The other nodes must report the cleared
+// faults as healed.
 func TestFaultsEndAtARestart(t *testing.T) {
 	for name, port := range map[string]int{"the same port": 7001, "another port": 7010} {
 		t.Run(name, func(t *testing.T) {

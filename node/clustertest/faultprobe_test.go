@@ -32,8 +32,8 @@ const (
 // isSlow reports whether link delays could make a command time out before nodes reconnect.
 func (s *sim) isSlow() bool { return s.faults.worst().Delay >= maxDelay }
 
-// sleep sleeps for d, or longer to outlast any pause that could expire during the next step. In a stepwise world, it then
-// checks the faults if the nodes have had time to catch up.
+// sleep sleeps for at least d. It also waits out any timed pause that could otherwise expire during the next step. If
+// steps run one at a time and it has slept for catchUpTime, it then checks the faults against the model.
 func (s *sim) sleep(d time.Duration) {
 	wake := time.Now().Add(d)
 	for range s.faults.nodes {
@@ -61,15 +61,15 @@ func (s *sim) sleep(d time.Duration) {
 	s.checkLists()
 }
 
-// catchUp waits until every awake node knows all faults, in case the best-informed one is stopped next.
+// catchUp waits until every unpaused node knows of every fault, in case the next step stops the only node that knows of one.
 func (s *sim) catchUp() {
 	if s.faults.isCatchingUp && s.pace == stepwise {
 		s.sleep(catchUpTime)
 	}
 }
 
-// probes measures links independently of package fault. A probe is a packet with a foreign cluster label, which
-// memberlist logs on receipt.
+// probes measures links without relying on package fault. A probe is a packet labelled for another cluster, so
+// memberlist logs its arrival.
 type probes struct {
 	mu      sync.Mutex
 	count   int
@@ -88,14 +88,15 @@ func (p *probes) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A probeResult is the fate of one packet and one RPC.
+// A probeResult describes what happened to one probe packet and one RPC.
 type probeResult struct {
 	copies     int
-	delay      time.Duration // in whole milliseconds
+	delay      time.Duration // one-way delay, truncated to a millisecond
 	isAnswered bool
 }
 
-// measure sends a probe and an RPC through the sender's own transport. It always waits the full timeout, to catch duplicates.
+// measure sends a probe and an RPC through the sender's own transport. It always waits until patience has elapsed, to
+// catch duplicates.
 func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeResult) {
 	p.mu.Lock()
 	p.count++
@@ -120,8 +121,8 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeRes
 	return c
 }
 
-// checkLinks probes links between awake nodes and compares them with the model. While nodes are catching up, it checks
-// only enforced cuts.
+// checkLinks probes links between unpaused nodes and compares them with the model. If a node may have missed a fault
+// command, it checks only the cuts that at least one end knows about.
 func (s *sim) checkLinks() {
 	var all sync.WaitGroup
 	for _, from := range s.someAwake() {
@@ -143,7 +144,7 @@ func (s *sim) checkLinks() {
 			}
 			all.Go(func() {
 				got := s.probes.measure(s.get(from), s.get(to), 10*time.Millisecond+3*roundTrip)
-				if roundTrip >= 2*maxDelay && want.isAnswered { // the RPC may time out; links this slow are left to checkJoin
+				if roundTrip >= 2*maxDelay && want.isAnswered { // the RPC may time out; checkJoin covers such slow links
 					got.isAnswered = true
 				}
 				packetLeaked := isCut && got.copies > 0
@@ -158,14 +159,14 @@ func (s *sim) checkLinks() {
 	all.Wait()
 }
 
-// someAwake samples up to three awake nodes, because checking one costs a TLS handshake with every other.
+// someAwake picks up to three unpaused nodes. Checking them all would cost a TLS handshake per pair.
 func (s *sim) someAwake() []string {
 	names := filter(s.shuffled(), func(name string) bool { return s.faults.nodes[name].pause == "" })
 	return names[:min(len(names), 3)]
 }
 
-// checkMarkers checks that no marker vehicle has crossed a cut. Under the CRDT, it then parks a new marker at each awake
-// node and uses its timestamp to check the node's clock.
+// checkMarkers checks that no marker (a vehicle that an earlier call parked) has crossed a cut. Under the CRDT, it then
+// parks a new marker at each unpaused node and uses its timestamp to check the node's clock.
 func (s *sim) checkMarkers() {
 	s.faults.propagate()
 	defer s.faults.propagate()
@@ -206,7 +207,7 @@ func (s *sim) checkSides(at string, groups [][]string, names []string) {
 	}
 }
 
-// checkProcesses checks that exactly the nodes that the model has paused are frozen.
+// checkProcesses checks that a node is frozen if and only if the model says it is paused.
 func (s *sim) checkProcesses() {
 	for name, n := range s.faults.nodes {
 		isFrozen := s.get(name).host.IsFrozen()

@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// inject applies e to links through a fault command at n, and fails the test unless it succeeds everywhere. what is the
-// fault's label in "faults".
+// inject applies e to links through a fault command at n, and fails the test unless it reaches every node. The "faults"
+// command lists the fault under the label what.
 func (l *lab) inject(n *testNode, what string, e fault.Effect, links ...fault.Link) {
 	l.t.Helper()
 	all := make(map[fault.Link]fault.Effect)
@@ -67,8 +67,8 @@ func (n *testNode) reasons(k node.Kind) (all []string) {
 	return all
 }
 
-// Every node must notice a partition, and both sides must keep accepting writes. A heal, even from the other side, must
-// promptly reunite them.
+// Every node must notice a partition, and both sides must keep accepting writes. A "heal" must promptly reunite the
+// sides, even if it isn't typed on the side that ordered the partition.
 func TestPartitionAndHeal(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -165,8 +165,8 @@ func TestOneWayCutBetweenTwoNodes(t *testing.T) {
 	})
 }
 
-// DropPushes must drop a node's changes on the way to one peer, even when a third node relays them. Membership must be
-// unaffected, and a pull must repair the loss.
+// DropPushes must keep larry's pushes from reaching gary, even through harry. Instead gary must pull the changes,
+// without marking any node as failed.
 func TestLostPushes(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), func(t *testing.T) {
@@ -182,7 +182,8 @@ func TestLostPushes(t *testing.T) {
 					t.Errorf("gary sees failed members: %v", failed)
 				}
 				l.healLinks(all[0], node.Selection{All: true})
-				all[0].track(t, false, "DEF") // under Fanout, the push after a failed one makes gary pull
+				// Under Fanout, the first push after a failed one makes gary pull, so check the second.
+				all[0].track(t, false, "DEF")
 				l.settled(10 * time.Second)
 				all[0].track(t, false, "GHI")
 				l.settled(10 * time.Second)
@@ -192,7 +193,6 @@ func TestLostPushes(t *testing.T) {
 	}
 }
 
-// Healing some links must leave the faults on the others in force.
 func TestHealSelectedLinks(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -262,7 +262,6 @@ func TestOrdersReportUnreachedNodes(t *testing.T) {
 	})
 }
 
-// Once fault.MaxFaults are in force, the next fault must be refused.
 func TestTooManyFaults(t *testing.T) {
 	needsLongWithoutRace(t, "injects 256 faults one by one; TestManyFaults of node/lab/fault fills a table at once")
 	inLab(t, func(t *testing.T, l *lab) {
@@ -283,8 +282,8 @@ func TestTooManyFaults(t *testing.T) {
 	})
 }
 
-// A skewed clock must affect timestamps but not causality: an exit must remove an entry that its node has seen, even if
-// it appears to come first.
+// A skewed clock must affect timestamps but not causality. An exit must remove an entry that its node has seen, even if
+// the exit has the earlier timestamp.
 func TestWrongClocks(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

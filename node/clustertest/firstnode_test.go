@@ -10,8 +10,8 @@ import (
 	"parking/node"
 )
 
-// startClass starts three nodes with disks on separate machines, and rebalances the gates. The other two --join larry.
-// restart starts a node again with the same address and flags.
+// startClass starts larry, gary and harry with disks, as if on separate machines, and rebalances the gates. Both gary
+// and harry --join larry. The returned function restarts a node with the same address and flags.
 func startClass(t *testing.T, l *lab) (d *disks, restart func(name string) *testNode) {
 	l.configure = func(c *node.Config) { c.Directory = nil }
 	d = l.addDisks(node.Ledger, 0)
@@ -38,7 +38,8 @@ func gateHolders(n *testNode) map[lot.GateID]lot.Host {
 	return gates.Holders(n.Replica.Site(), n.View.Live())
 }
 
-// The first node has no --join, so it restarts alone and runs every gate. It must give them all back once the others find it.
+// The first node has no --join, so after a restart it is alone and takes every gate. Once the others find it, it must
+// return the gates to their previous owners.
 func TestFirstNodeReturnsGates(t *testing.T) {
 	for name, stop := range map[string]func(*lab, *disks){
 		"quit":          func(l *lab, _ *disks) { l.leave("larry") },

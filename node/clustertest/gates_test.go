@@ -79,8 +79,8 @@ func TestGateCallsFromAnyNode(t *testing.T) {
 	})
 }
 
-// Concurrent entries through one gate, from every node, must fill the lot exactly. The system that parking replaces
-// admitted 101 vehicles to 100 spaces through one gate, and 113 through three nodes.
+// Concurrent entries through one gate, requested from every node, must fill the lot without overfilling it. The system
+// that parking replaces admitted 101 vehicles to 100 spaces through one gate, and 113 through three nodes.
 func TestLotNeverOverfills(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -191,8 +191,8 @@ func TestGateCrashLoop(t *testing.T) {
 	})
 }
 
-// Moving or rebalancing gates must never leave one down for more than 10 ms, or running on two nodes. A node that joins
-// must not be given any automatically.
+// Moving or rebalancing must never leave a gate down for more than 10 ms, or running on two nodes. A node that joins
+// must not be given gates automatically.
 func TestMoveAndRebalance(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "barry")
@@ -354,7 +354,6 @@ func TestCancelledGateCall(t *testing.T) {
 	})
 }
 
-// Concurrent rebalances must both succeed, and leave gates on every node.
 func TestConcurrentRebalances(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary", "harry")

@@ -16,7 +16,7 @@ type gateWatch struct {
 	wg   sync.WaitGroup
 
 	gap     map[lot.GateID]time.Duration // longest time spent running nowhere
-	overlap map[lot.GateID]time.Duration // longest time spent on two nodes that list each other
+	overlap map[lot.GateID]time.Duration // longest time running on two nodes that see each other alive
 }
 
 // watchGates starts watching gates 1 to n. The caller must call end.
@@ -76,8 +76,8 @@ func (n *testNode) lists(o *testNode) bool {
 	return false
 }
 
-// whileWatchingGates calls f, and fails the test if meanwhile a gate runs nowhere for longer than gap, or on two nodes
-// that list each other for longer than overlap.
+// whileWatchingGates calls f. It fails the test if, during the call, a gate is down for longer than gap, or runs on two
+// nodes that see each other alive for longer than overlap.
 func (l *lab) whileWatchingGates(gates int, gap, overlap time.Duration, f func()) {
 	l.t.Helper()
 	w := l.watchGates(gates)

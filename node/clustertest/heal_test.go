@@ -8,7 +8,6 @@ import (
 	"parking/node"
 )
 
-// One heal must reach every side of a three-way partition.
 func TestHealReachesAllSides(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")

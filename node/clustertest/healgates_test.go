@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// After a heal, each gate must stay with the higher claim. The old owner must not take it back, even if it sees the new
-// owner alive before the claim arrives.
+// Gates that failed over during a partition must stay with their new owners after the heal. The old owner must not take
+// a gate back, even if it sees the new owner alive before it learns of the takeover.
 func TestGatesStayAfterHeal(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -28,11 +28,11 @@ func TestGatesStayAfterHeal(t *testing.T) {
 	})
 }
 
-// An isolated node declares the others dead, and is still gossiping that if the cut heals soon after. The others never
-// lost contact, so they must not believe it and take over each other's gates.
+// An isolated node declares the others dead, and may still be gossiping those reports when the cut heals. The others
+// never lost contact, so they must ignore the reports and not take over each other's gates.
 func TestHealSpreadsNoRumourOfDeath(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
-		l.configure = func(c *node.Config) { c.Gossip = 70 * time.Millisecond } // slow enough for the heal to come first
+		l.configure = func(c *node.Config) { c.Gossip = 70 * time.Millisecond } // slow, so the reports are still queued at the heal
 		all := l.cluster("larry", "gary", "harry")
 		larry, gary, harry := all[0], all[1], all[2]
 		if _, err := larry.Partition(t.Context(), [][]string{{"larry"}}, "cut"); err != nil {

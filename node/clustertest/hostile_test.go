@@ -37,7 +37,8 @@ func TestHostileEvents(t *testing.T) {
 		if _, err := larry.TrackEntry(t.Context(), "HONEST", 1); err != nil {
 			t.Fatal(err)
 		}
-		invalid := encodeEntry("mallory", 1, 1, strings.Repeat("long", 50)) // plate too long, so peers record only the dot
+		// The plate is too long, so peers discard the entry but mark its dot as seen.
+		invalid := encodeEntry("mallory", 1, 1, strings.Repeat("long", 50))
 		if err := gossip.Broadcast(invalid); err != nil {
 			t.Fatal(err)
 		}
@@ -85,14 +86,14 @@ func TestHostileEvents(t *testing.T) {
 	})
 }
 
-// encodeEntry forges a gossip event holding one entry from the given replica.
 func encodeEntry(node string, inc, seq uint64, plate string) []byte {
 	return crdt.Encode([]crdt.Mutation{{
 		Dot: crdt.Dot{Replica: crdt.NewReplica(node, inc), Seq: seq}, Stamp: 1, Kind: crdt.Entry, Plate: lot.Plate(plate), Gate: 1,
 	}})
 }
 
-// A node must refuse an entry forged in its own name, yet still pull honest changes from peers that can't tell it is forged.
+// A node must refuse an entry forged in its own name. Its peers can't detect the forgery and accept it, but the node
+// must still pull their honest changes.
 func TestForgedDot(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var gossip replicate.Gossip
@@ -101,7 +102,8 @@ func TestForgedDot(t *testing.T) {
 				if n.Name() == "mallory" {
 					gossip = g
 				}
-				return &faultyGossip{Gossip: g, rand: mathrand.New(mathrand.NewPCG(1, 2)), drop: 1} // only the forgery gets through
+				// Drop all gossip. The forgery below bypasses this wrapper.
+				return &faultyGossip{Gossip: g, rand: mathrand.New(mathrand.NewPCG(1, 2)), drop: 1}
 			})
 		}
 		nodes := l.cluster("larry", "gary", "mallory")
@@ -184,7 +186,7 @@ func TestTwoForgedDots(t *testing.T) {
 	})
 }
 
-// clusterWithMallory starts larry, gary and mallory. Use gossip to broadcast arbitrary events as mallory.
+// clusterWithMallory starts larry, gary and mallory. The returned gossip broadcasts arbitrary events as mallory.
 func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) {
 	l.t.Helper()
 	l.beforeRun = func(n *testNode) {
@@ -195,7 +197,7 @@ func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) 
 	return l.cluster("larry", "gary", "mallory"), gossip
 }
 
-// peerClient returns a dialer for RPCs that authenticates as the named node, but runs no Serf agent and so never joins.
+// peerClient returns an RPC dialer that authenticates as the named node without joining the cluster.
 func (l *lab) peerClient(name string) (dial func(addr string) *peer.Link) {
 	l.t.Helper()
 	host, err := l.net.Host("10.0.0.9", 9000)
@@ -244,7 +246,7 @@ func TestHostileCalls(t *testing.T) {
 			req := &wire.PassRequest{Gate: 1, Plate: p}
 			r, err := link.Pass(ctx, connect.NewRequest(req))
 			if _, cannot := proto.Marshal(req); cannot != nil {
-				continue // Protobuf rejects invalid UTF-8
+				continue // Protobuf can't encode invalid UTF-8
 			}
 			if err != nil || r.Msg.GetVerdict().GetCode() != string(lot.Usage) {
 				t.Errorf("the plate %q was answered %v, %v", p, r, err)

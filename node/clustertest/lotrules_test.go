@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A node that is missing the lot while a neighbour on its computer has it must not be ready. A CRDT node must also
-// consider itself cut off, which keeps it from overwriting a saved lot.
+// A node must not report ready without the lot if another node on its computer has it. A CRDT node must also consider
+// itself cut off, so that it doesn't overwrite a saved lot.
 func (s *sim) checkMissingLot(n *testNode) {
 	if s.computers != oneComputer || s.disk != "none" || s.mayLackLot() {
 		return

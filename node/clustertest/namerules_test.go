@@ -65,7 +65,7 @@ func (s *sim) chooseName(x *slot) {
 	if name != x.name {
 		s.reserved.Store(name, true)
 	}
-	_, isGivenAway := s.reserved.Load(x.name) // another computer can pick a name that the whole cluster has forgotten
+	_, isGivenAway := s.reserved.Load(x.name) // another computer picked x's name, which is allowed once the cluster forgets it
 	switch {
 	case err != nil && s.pace != overlapping:
 		s.failf("names", "%s gets no name: %v", x.name, err)
@@ -81,7 +81,7 @@ func (s *sim) chooseName(x *slot) {
 	}
 }
 
-// knownNames returns the names that a newcomer is sure to learn of: all those ever listed by a node that will answer it.
+// knownNames returns the names that a new node is sure to hear of: every member ever listed by a node that will answer it.
 func (s *sim) knownNames() map[string]bool {
 	known := make(map[string]bool)
 	for _, n := range s.running() {

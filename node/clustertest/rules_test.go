@@ -19,11 +19,11 @@ import (
 	"parking/node/member"
 )
 
-// A fact is something that has happened in a run and weakens the manual's guarantees from then on.
+// A fact records an event, such as the loss of most Raft logs, after which the manual guarantees less.
 type fact string
 
-// Two other documented limitations can't arise here. Every node can be found, because the --join target is up at the
-// end of each phase. No node loses its name (see lostname_test.go), because its processes never overlap.
+// Two other documented limitations need no fact. A node can always be found, because the --join target is up at the end
+// of each phase. And it never loses its name (see lostname_test.go), because it never runs twice at once.
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
@@ -45,7 +45,6 @@ func (s *sim) is(f fact) bool {
 
 func (s *sim) mayLackLot() bool { return s.is(logsGone) || s.is(twoLots) }
 
-// failf reports a violation of the named rule.
 func (s *sim) failf(rule, format string, args ...any) {
 	s.t.Helper()
 	s.t.Errorf("rule %q at %.3fs: %s", rule, time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
@@ -78,7 +77,7 @@ func (s *sim) observe(n *testNode) {
 	})
 	var term uint64
 	event.On[news.GroupChanged](n.Bus).Attach(func(g news.GroupChanged) {
-		// Only a bootstrapping node sees the first term. The others learn of the group after its first election.
+		// Only the node that bootstraps a group sees term 1, or starts out as the leader of term 2. The others join later.
 		isNewGroup := g.Term == 1 || (g.Term == 2 && g.Leader == n.Name())
 		if term == 0 && isNewGroup && !s.isDead(n) {
 			s.checkBootstrap(n)
@@ -87,8 +86,7 @@ func (s *sim) observe(n *testNode) {
 	})
 }
 
-// In a calm world, every request must have a definite outcome unless its node is leaving. (crdtModel also tolerates no
-// loss there.)
+// In a calm world (nodes only join and leave), a request must not end with an unknown outcome unless its node is leaving.
 func (s *sim) checkCalmAnswer(x *request) {
 	if s.pace != calm || x.code() != lot.Unknown {
 		return
@@ -110,7 +108,7 @@ func (s *sim) checkBootstrap(founder *testNode) {
 	}
 }
 
-// commonEntries returns the entries that are live on nodes[0] and that all nodes have seen.
+// commonEntries returns the entries of the vehicles parked on nodes[0], omitting any that some node hasn't seen.
 func commonEntries(nodes []*testNode) []crdt.Dot {
 	var entries []crdt.Dot
 	for _, dots := range nodes[0].EntryDots() {
@@ -121,16 +119,16 @@ func commonEntries(nodes []*testNode) []crdt.Dot {
 	})
 }
 
-// A rolling restart must preserve fully replicated entries, even under --keep faults: each new process needs them by
-// the time it is ready.
+// A rolling restart must not lose entries that every node had, even under --keep faults. Each restarted node must have
+// them by the time it is ready.
 func (s *sim) checkSurvival(n *testNode, entries []crdt.Dot) {
 	if !every(entries, n.Version().Contains) {
 		s.failf("rolling restart", "%s is ready, but lacks some of the %d vehicles that all nodes had", n.Name(), len(entries))
 	}
 }
 
-// hasOwnChanges reports whether n authored any change. It checks the other replicas too, since under Raft n may not
-// have applied it.
+// hasOwnChanges reports whether n made any change. It checks the other replicas too, since under Raft n may not have
+// applied its own change yet.
 func (s *sim) hasOwnChanges(n *testNode) bool {
 	return slices.ContainsFunc(append(s.running(), n), func(o *testNode) bool { return o.Version().Max(n.Replica.Self()) > 0 })
 }
@@ -146,8 +144,8 @@ func (s *sim) confirmations(n *testNode) map[lot.Host]crdt.Version {
 	return all
 }
 
-// A leaving CRDT node must not warn of data loss if a running member had confirmed its whole state. crdtModel checks the
-// converse: a node that leaves peers behind may lose data only if it warned.
+// A leaving CRDT node must not warn of data loss if a running member has confirmed receiving all its changes. crdtModel
+// checks the converse: a node that leaves peers behind may lose data only if it warned.
 func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 	if s.pace == overlapping || !n.warnedOfLoss() {
 		return
@@ -180,8 +178,8 @@ func (s *sim) checkJoin(n *testNode) {
 	}
 }
 
-// During a burst, writers send directly to every member, so a change must reach more nodes in one hop than the eight that
-// plain gossip can. A relay with faster links can overtake the writer, so one such event among the last ten is enough.
+// During a burst, writers send directly to every member, so a change must reach more than eight nodes in one hop, which
+// plain gossip can't do. A relayed copy can overtake the direct one, so only one of the last ten changes has to pass.
 func (s *sim) checkBusy() {
 	var recent [][]byte
 	s.running()[0].Agent.Route(func(payload []byte) bool {
@@ -201,8 +199,8 @@ func (s *sim) checkBusy() {
 	}
 }
 
-// After every step, replicas with equal version vectors must have equal digests. In a stepwise world, the faults must
-// also match the model.
+// After every step, replicas with equal version vectors must have equal digests. If steps run one at a time, the faults
+// in force must also match faultModel.
 func (s *sim) checkStep() {
 	nodes := s.running()
 	digest, seen := nodes[0].DigestAndVersion()
@@ -221,8 +219,8 @@ func (s *sim) checkStep() {
 	}
 }
 
-// A healed cluster must converge on one membership and one lot, with each gate running exactly once, and stay that way.
-// Overlapping steps can leave nodes with different faults, so those are healed node by node.
+// A healed cluster must converge on one membership and one lot, with each gate running on exactly one node, and stay
+// that way. Concurrent steps can leave nodes with different faults, so checkRecovery heals those node by node.
 func (s *sim) checkRecovery() {
 	since := time.Now()
 	limit := recoveryTimeout + stableFor
@@ -278,9 +276,9 @@ func wantedVoters(nodes int) int {
 	return min(nodes, 3)
 }
 
-// isGroupHealthy reports whether the running nodes are ready, agree on a leader and, if none is down, have a full set
-// of voters. The voter list isn't enough: it shows a replacement immediately, but the dead voter still counts until the
-// replacement is ready.
+// isGroupHealthy reports whether the running nodes are ready, agree on a leader and, if no node is down, have a full
+// set of voters. It also asks each node whether it votes, because the voter list shows a dead voter's replacement
+// before that replacement is ready.
 func (s *sim) isGroupHealthy() bool {
 	nodes := s.running()
 	want := wantedVoters(len(nodes))
@@ -355,8 +353,8 @@ func (s *sim) checkRaft() (violations []string) {
 	return slices.Concat(violations, s.applied.errors(), s.answers.check())
 }
 
-// The verdict, which sees only the nodes' histories, must find nothing broken. It may be inconclusive only if evidence
-// is really missing, and must not say "kept" without the history of a member that made changes.
+// The verdict must find nothing broken, and may be inconclusive only if evidence is really missing. It must not say
+// "kept" if a member made changes and then took its history with it when it exited.
 func (s *sim) checkVerdict(n *testNode) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 12*time.Second)
 	defer cancel()
@@ -385,7 +383,7 @@ func (s *sim) checkVerdict(n *testNode) {
 func (s *sim) lacksEvidence(finding string) bool {
 	causes := map[string]bool{
 		"histor":                    s.is(historyGone) || s.is(recordGone),
-		"ran on":                    s.is(historyGone), // the histories of a gate's other owners may be missing
+		"ran on":                    s.is(historyGone), // a gate's other owners may have left no history
 		"a slow sync may have lost": s.has[powerCuts] && (s.disk == "slow" || s.has[hangs]),
 		"cannot judge this":         s.isRaft() && (s.is(hiddenFault) || s.is(logsGone) || s.disk == "slow"),
 	}
