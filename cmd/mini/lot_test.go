@@ -8,8 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A Lot must agree with the model, whatever happens to its messages. The exhaustive search of short stories runs first,
-// because their failures are easier to read than those of long, random ones.
+// A Lot must list the same vehicles as the reference model, however messages are lost, duplicated or reordered. The
+// exhaustive search runs first, because a short failing story (a sequence of steps) is easier to read than a long,
+// random one.
 func TestLot(t *testing.T) {
 	if story := cmp.Or(search(5, "larry", "gary"), search(4, "larry", "gary", "harry")); story != "" {
 		t.Fatal("this story breaks the lot:\n" + story)

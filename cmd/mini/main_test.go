@@ -30,7 +30,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// A computer is a private range of ports, which keeps a test's minis apart from other tests' and from any you are running.
+// A computer is a private range of ports. It isolates one test's mini processes from those of other tests, and from any
+// that you are running.
 type computer struct {
 	t         *testing.T
 	firstPort int
@@ -43,7 +44,7 @@ func newComputer(t *testing.T) computer {
 		t.Skip("starts processes")
 	}
 	t.Parallel()
-	const _ = uint(testkit.ReservedPorts - maxNodes) // doesn't compile if the reservation is too small
+	const _ = uint(testkit.ReservedPorts - maxNodes) // doesn't compile if fewer than maxNodes ports are reserved
 	return computer{t: t, firstPort: testkit.ReservePorts(t)}
 }
 
@@ -54,7 +55,7 @@ type process struct {
 	output *os.File
 }
 
-// launch starts a mini without waiting for it. If tty is nil, it reads its input from a pipe.
+// launch starts a mini without waiting for it. If tty is nil, the mini reads commands from the pipe p.input.
 func (c computer) launch(tty *os.File, name, cookie string) *process {
 	c.t.Helper()
 	p := &process{Cmd: exec.Command(os.Args[0], "--sname", name, "--cookie", cookie), t: c.t}
@@ -140,8 +141,8 @@ func TestWalkthrough(t *testing.T) {
 	harry.await("", "gary left: ")
 }
 
-// A node that starts too late for the gossip must get every change by pulling, even if the changes fill several packets
-// and their author has left.
+// A node that starts after the gossip has died down must get every change by pulling, even if the changes fill several
+// packets and their author has left.
 func TestPullServesLateNode(t *testing.T) {
 	c := newComputer(t)
 	larry, gary := c.start("larry"), c.start("gary")
@@ -201,8 +202,8 @@ func (c computer) startHere(name string) *Node {
 	return n
 }
 
-// Pulls must deliver a change that gossip missed. To lose the push, the test runs larry in-process and writes straight
-// to its Lot.
+// Pulls must deliver a change that gossip missed. The test runs larry in-process and writes straight to its Lot, so
+// that the change is never gossiped.
 func TestPullRepairsLostPush(t *testing.T) {
 	c := newComputer(t)
 	larry := c.startHere("larry")
@@ -214,8 +215,8 @@ func TestPullRepairsLostPush(t *testing.T) {
 	harry.await("", "LOST entered at gate 1 (from larry, by pull)\n")
 }
 
-// Every node ID that makes a change adds to the version vector, which eventually outgrows a query. The node must warn
-// about that once, not on every pull.
+// The version vector gains an entry for every node ID that makes a change, and eventually becomes too large to send in
+// a pull. The node must warn about that once, not on every pull.
 func TestOutgrownVersionIsReportedOnce(t *testing.T) {
 	c := newComputer(t)
 	larry := c.startHere("larry")
@@ -331,7 +332,8 @@ func TestTerminal(t *testing.T) {
 				p.Process.Signal(syscall.SIGTERM)
 			}
 			p.wantExit(way.code)
-			if after, err := term.GetState(int(tty.Fd())); err == nil && *after != *before { // macOS revokes the tty, so err is allowed
+			// GetState may fail on macOS, which revokes the tty when the process exits.
+			if after, err := term.GetState(int(tty.Fd())); err == nil && *after != *before {
 				t.Errorf("the terminal was %v, and is %v", before, after)
 			}
 		})
@@ -360,7 +362,7 @@ func TestUnusualTerminals(t *testing.T) {
 			p := c.launch(tty, "larry", "limozeen")
 			go io.Copy(p.output, keyboard)
 			p.await("", "larry> ")
-			fmt.Fprint(keyboard, "r\x7fread\r") // "r" opens the completion menu, then Backspace erases it
+			fmt.Fprint(keyboard, "r\x7fread\r") // type "r" to open the completion menu, then erase it with Backspace
 			p.await("", "0 of 100 spaces taken")
 			fmt.Fprint(keyboard, "quit\r")
 			p.wantExit(0)

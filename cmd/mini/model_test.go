@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// A model is an add-wins set written straight from the definition, to check Lot against. It holds a replica's changes,
-// each with everything its author had seen when making it.
+// A model is a naive add-wins set, the reference that Lot is checked against. It holds a replica's changes, each with
+// all the changes that its author had seen at the time.
 type model map[Dot]modelChange
 
 type modelChange struct {
@@ -15,7 +15,8 @@ type modelChange struct {
 	hadSeen model
 }
 
-// plates returns the parked vehicles: those with an entry that no other change to the same plate had seen.
+// plates returns the parked vehicles. A vehicle is parked if it has an entry that no causally later change to its plate
+// supersedes.
 func (m model) plates() (plates []string) {
 	for dot, entry := range m {
 		isInside := !entry.IsExit
@@ -45,8 +46,8 @@ func (m model) withoutGaps() model {
 	return counted
 }
 
-// hasAllCauses reports whether m holds every change that its own changes had seen. Until it does, a Lot may still list
-// a superseded entry.
+// hasAllCauses reports whether m holds every causal predecessor of its changes. While one is missing, a Lot may still
+// list a superseded entry.
 func (m model) hasAllCauses() bool {
 	for _, c := range m {
 		for dot := range c.hadSeen {
@@ -64,7 +65,7 @@ type world struct {
 	lots    map[string]Lot
 	models  map[string]model
 	made    model    // every change made on any node
-	changes []Change // the same, oldest first
+	changes []Change // the changes in made, oldest first
 }
 
 func newWorld(nodes ...string) *world {
@@ -91,7 +92,6 @@ func (w *world) deliver(to string, changes ...Change) {
 // delta returns the changes that a pull would transfer.
 func (w *world) delta(from, to string) []Change { return w.lots[from].Since(w.lots[to].Version()) }
 
-// settle makes every node pull from every other.
 func (w *world) settle() {
 	for _, to := range w.nodes {
 		for _, from := range w.nodes {

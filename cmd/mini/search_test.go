@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// A step is one action in a story, with a sentence that describes it.
+// A step is one action in a story. Its sentence describes it in failure reports.
 type step struct {
 	sentence string
 	do       func(*world)
 }
 
-// play replays a story in a fresh world, which saves the search from having to copy a Lot.
+// play replays a story in a fresh world, so that the search never has to copy a Lot.
 func play(nodes []string, story []step) *world {
 	w := newWorld(nodes...)
 	for _, s := range story {
@@ -21,12 +21,12 @@ func play(nodes []string, story []step) *world {
 	return w
 }
 
-// nextSteps returns everything that can happen next: a command, the gossip of any earlier change, or a pull.
+// nextSteps returns everything that can happen next: a node records a change, receives an earlier one by gossip, or pulls.
 func nextSteps(w *world) (steps []step) {
 	add := func(do func(*world), format string, args ...any) {
 		steps = append(steps, step{fmt.Sprintf(format, args...), do})
 	}
-	plates := []string{"TAXI", "BLUE"}[:min(len(w.changes)+1, 2)] // by symmetry, the first change needs only one plate
+	plates := []string{"TAXI", "BLUE"}[:min(len(w.changes)+1, 2)] // the plates are interchangeable, so always start with TAXI
 	for _, node := range w.nodes {
 		for _, plate := range plates {
 			c := Change{Plate: plate, IsExit: slices.Contains(w.plates(node), plate)}
@@ -53,8 +53,8 @@ func nameChange(c Change) string {
 	return "the entry of " + c.Plate
 }
 
-// search tries every story of up to length steps. It describes the first that fails, or returns "". The search is
-// breadth-first, so no shorter story fails.
+// search tries every story of at most length steps, and describes the first that fails. It returns "" if none does. The
+// search is breadth-first, so it finds a shortest failure.
 func search(length int, nodes ...string) string {
 	for queue := [][]step{nil}; len(queue) > 0; queue = queue[1:] {
 		story := queue[0]
