@@ -19,11 +19,12 @@ import (
 // offered lists the packages that make up the public Go API.
 var offered = []string{"lot", "lot/crdt", "gates", "node", "node/core", "node/cookie", "node/member"}
 
-// pinned lists the packages that programs need in order to fill in a node.Config or name a result type. Their import
-// paths are stable, as are the names of the types reachable from the offered packages. Anything else may move.
+// pinned lists packages that are only partly public: programs need them to fill in a node.Config or name a result type.
+// Their import paths must not change, nor may the names of types that the offered packages expose. The rest of their
+// contents may change.
 var pinned = []string{"node/event", "node/disk", "node/lab/fault", "node/lab/history", "node/lab/verdict", "node/lab/watch"}
 
-// needed lists names in pinned packages that programs need but that aren't reachable from an offered package.
+// needed lists further names in pinned packages that must stay: programs use them, although no offered package exposes them.
 var needed = []string{"event.On", "disk.Dir", "disk.OpenDir", "disk.Memory", "history.Dir", "history.NewDir", "history.Memory"}
 
 var writeAPI = flag.String("write-api", "", "write the present Go API to testdata/api/`RELEASE`.txt")
@@ -58,8 +59,8 @@ func TestProgramsForReleases(t *testing.T) {
 	}
 }
 
-// breaks must flag incompatible changes and allow compatible ones. Each case is a list of old, new pairs to replace in
-// source.
+// The breaks function must report incompatible API changes and allow compatible ones. Each case edits source, and is
+// given as old, new pairs for strings.NewReplacer.
 func TestBreaks(t *testing.T) {
 	const source = `package lot
 		const Max = 4
@@ -115,8 +116,8 @@ func TestBreaks(t *testing.T) {
 	}
 }
 
-// A listing describes an API. Its keys are packages ("package parking/lot") and types ("type parking/lot.Spaces"), and
-// each maps its members' names to their declarations, such as "field int" or "method func(string) error".
+// A listing describes an API. It has a key for each package ("package parking/lot") and type ("type parking/lot.Spaces"). The
+// value maps member names to declarations, such as "field int" or "method func(string) error".
 type listing map[string]map[string]string
 
 // String formats l as in testdata/api: a paragraph per package or type, and an indented line per member.
@@ -146,14 +147,14 @@ func parseListing(text string) listing {
 	return l
 }
 
-// ownType matches the qualified name of one of this module's types.
 var ownType = regexp.MustCompile(`\bparking/[\w/]+\.\w+`)
 
 // stronger maps a kind of member to one that can replace it without breaking programs.
 var stronger = map[string]string{"promoted-field": "field", "pointer-method": "method"}
 
-// breaks returns the incompatible changes between release and present. It walks down from the packages and matches types by
-// position, not by name: a type's successor is whatever takes its place in a declaration, and must be the same everywhere.
+// breaks returns the incompatible changes between release and present. Starting from the packages, it matches types by
+// where they are used, so that renaming one is allowed. A type's successor is the type that replaces it in a
+// declaration, and must be the same in every declaration.
 func breaks(release, present listing) (found []string) {
 	successors := make(map[string]string)
 	var compare func(owner, successor string)
@@ -191,7 +192,7 @@ func breaks(release, present listing) (found []string) {
 		}
 	}
 	for _, owner := range owners {
-		if len(found) == 0 && successors[owner] == "" { // only possible in a file edited by hand
+		if len(found) == 0 && successors[owner] == "" { // an unreachable type means the file was edited by hand
 			found = append(found, "no package leads to "+owner)
 		}
 	}

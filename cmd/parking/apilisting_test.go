@@ -30,8 +30,8 @@ func loadPackages(t *testing.T) (offeredPackages, pinnedPackages []*types.Packag
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		exports[fields[0]] = fields[1]
-		// Reading the directory invalidates the cached test result when the package changes. The test binary alone
-		// might not change, since the linker drops unused methods.
+		// Read the directory so that "go test" discards its cached result when the package changes. The test binary
+		// itself might not change, since the linker drops unused methods.
 		os.ReadDir(fields[2])
 	}
 	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
@@ -93,7 +93,7 @@ func (l listing) addPackage(p *types.Package, isWanted func(types.Object) bool) 
 	}
 }
 
-// addType lists t's members. Lowercase pseudo-members, such as "underlying", describe the type itself.
+// addType adds t and its members to l. Lowercase keys, such as "underlying", describe the type itself rather than a member.
 func (l listing) addType(t *types.Named) {
 	owner := "type " + qualified(t)
 	if l[owner] != nil {
@@ -119,7 +119,7 @@ func (l listing) addType(t *types.Named) {
 			}
 		}
 	case *types.Interface:
-		// Programs may implement an interface, so even adding a method breaks them.
+		// Record the full set of method names, because adding a method breaks programs that implement the interface.
 		var names []string
 		for m := range u.Methods() {
 			if m.Exported() {

@@ -34,7 +34,7 @@ func TestInterruptedBench(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = bench.Process.Kill() })
 	nodes := awaitNodes(t, filepath.Join(temp, "*"), 3)
-	for _, n := range nodes { // bench only counts a vehicle once every node has reported it
+	for _, n := range nodes { // wait on every node, since bench counts only vehicles that reached them all
 		awaitVehicles(t, n.Socket)
 	}
 	if err := bench.Process.Signal(os.Interrupt); err != nil {
@@ -60,7 +60,6 @@ func TestInterruptedBench(t *testing.T) {
 	}
 }
 
-// awaitVehicles waits until the node at socket holds at least 300 vehicles.
 func awaitVehicles(t *testing.T, socket string) {
 	t.Helper()
 	client, err := attach.Dial(t.Context(), socket)
@@ -106,7 +105,7 @@ func TestBenchCommandsInDocs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if filepath.Base(page) == "benchmarks.md" { // the last column of its tables holds the arguments
+		if filepath.Base(page) == "benchmarks.md" { // its tables give just the arguments, in the last column
 			text = workloadCell.ReplaceAll(text, []byte("`parking bench $1`"))
 		}
 		for _, m := range command.FindAllStringSubmatch(string(text), -1) {

@@ -37,7 +37,7 @@ func TestBrowserVariable(t *testing.T) {
 	h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()
 	h.installBrowsers(`IFS='|'; echo "${0##*/}|$*" >>"$HOME/opened"`, "fox", "my fox", "w3m", "xdg-open", "open")
 	h.env = append(h.env, "BROWSER=fox")
-	base, key, _ := strings.Cut(strings.TrimSpace(h.run("ui", "larry")), "?key=") // piped, so this must not open a browser
+	base, key, _ := strings.Cut(strings.TrimSpace(h.run("ui", "larry")), "?key=") // stdout is a pipe, so no browser may open
 	withTicket := regexp.MustCompile(regexp.QuoteMeta(base) + `[^|\n]+`)
 	for _, c := range []struct{ variables, want string }{
 		{"BROWSER=fox", "fox|URL"},

@@ -23,7 +23,7 @@ import (
 
 // Rotating the cookie, the cluster's shared key, must not disturb continuous writes: every write must succeed and reach
 // all three nodes, and no node may be reported as failed. Afterwards, a node that starts with the original cookie must
-// be told that it was rotated.
+// be told that the cookie was rotated.
 func TestRotateCookieUnderLoad(t *testing.T) {
 	testkit.NeedsLong(t, "puts nodes under load")
 	exe, err := exec.LookPath("parking")
@@ -166,7 +166,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	for _, secret := range []string{first, second} {
 		err := filepath.WalkDir(dir[0], func(path string, d fs.DirEntry, err error) error {
 			if err != nil || !d.Type().IsRegular() || path == process.CookieFile(dir[0]) {
-				return nil // another process may have deleted the file
+				return nil // ignore err, since a running node may have just deleted the file
 			}
 			if b, err := os.ReadFile(path); err == nil && bytes.Contains(b, []byte(secret)) {
 				t.Errorf("the file %s contains a cookie", filepath.Base(path))
@@ -206,8 +206,8 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	}
 }
 
-// fingerprintIn extracts the fingerprint from the JSON output of "cookie". It fails the test unless exactly one cookie
-// is accepted.
+// fingerprintIn extracts the fingerprint from the JSON output of "cookie". It fails the test unless the node accepts
+// exactly one cookie.
 func fingerprintIn(t *testing.T, answer string) string {
 	t.Helper()
 	var c struct {

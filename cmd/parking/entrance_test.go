@@ -19,17 +19,18 @@ import (
 // sets each one up for TestEveryEntrance, always with the same cluster: larry and gary are running, harry is dead, and
 // commands go to larry.
 
-// A seat is an entrance that is ready for input.
+// A seat is an entrance that has been set up and is ready for input.
 type seat struct {
-	// enter submits a line. Poll seen for the output since then, which may arrive later.
+	// enter submits a line. Its output may arrive later, so poll seen, which returns the output so far.
 	enter func(line string) (seen func() string)
-	// running maps each running node's name to its incarnation.
+	// running maps each running node's name to its incarnation, which changes on restart.
 	running func() map[string]any
 }
 
 func answered(text string) func() string { return func() string { return text } }
 
-// runningIn returns a seat.running that lists the runtime directories matching pattern, a glob relative to h.dir.
+// runningIn returns a function for seat.running. It looks for nodes in the runtime directories that match pattern, a
+// glob relative to h.dir.
 func (h *testHost) runningIn(pattern string) func() map[string]any {
 	return func() map[string]any {
 		all := make(map[string]any)
@@ -52,7 +53,7 @@ func (h *testHost) write(name, text string) (path string) {
 	return path
 }
 
-// services starts the named nodes and harry, then kills harry. The caller must fill in the seat's enter.
+// services starts the named nodes and harry, then kills harry. The caller must set the returned seat's enter field.
 func (h *testHost) services(names ...string) seat {
 	for _, name := range append(names, "harry") {
 		h.serve(name, "--ui", "127.0.0.1:0").awaitReady()
@@ -98,8 +99,8 @@ func openSource(h *testHost) seat {
 	return seat{func(line string) func() string { return s.enter("source " + h.write("sourced", line)) }, s.running}
 }
 
-// openScript returns an entrance that runs "parking attach" once per line. flag is -c or -f; with any other value, the
-// line is piped in.
+// openScript sets up an entrance that runs "parking attach" once per line. If flag is -c or -f, the line is passed
+// through that flag. Otherwise it is piped to stdin.
 func openScript(flag string) func(h *testHost) seat {
 	return func(h *testHost) seat {
 		s := h.services("larry", "gary")
@@ -118,7 +119,8 @@ func openPageOf(node string) func(h *testHost) seat {
 	return func(h *testHost) seat { return h.services("larry", "gary").atPage(h.visit(node)) }
 }
 
-// demo plays a session that starts three nodes, kills harry and runs step. The nodes stay up afterwards.
+// demo runs "parking demo" on a session that starts three nodes, kills harry and then runs step. The surviving nodes
+// stay up afterwards.
 func (h *testHost) demo(step string, flags ...string) (*window, seat) {
 	file := h.write("entrance.park", "start larry+gary+harry\nkill harry\n"+step)
 	w := h.open(24, append([]string{"demo", file, "--stay", "--pace", "1ms"}, flags...)...)
@@ -148,8 +150,8 @@ func openDemoPage(h *testHost) seat {
 	return s.atPage(v)
 }
 
-// openSession returns a seat that is good for one line, which becomes the last step of a session. The step is marked
-// "?" (may fail), or some lines would be rejected before reaching a node.
+// openSession returns a single-use seat, which runs its line as the last step of a demo session. The step is marked "?"
+// (may fail), because some lines would otherwise be rejected before reaching a node.
 func openSession(h *testHost) seat {
 	running := func() map[string]any { return map[string]any{"larry": true, "gary": true} }
 	enter := func(line string) func() string {
@@ -158,7 +160,7 @@ func openSession(h *testHost) seat {
 		running = func() map[string]any {
 			all := s.running()
 			for name := range all {
-				all[name] = true // there is no earlier incarnation to compare with
+				all[name] = true // the nodes started after the caller's first snapshot, so compare names only
 			}
 			return all
 		}

@@ -43,7 +43,7 @@ func TestHistory(t *testing.T) {
 	larry.send("\r")
 	larry.expect("^ok   spaces 77, for all nodes$")
 	larry.expectPrompt("larry")
-	larry.send("\x12SPACES 7") // Ctrl-R
+	larry.send("\x12SPACES 7") // Ctrl-R searches the history, ignoring case
 	larry.expect("set spaces 77 +search: Enter runs this")
 	larry.send("\r")
 	larry.expect("^ok   spaces 77, for all nodes$")
@@ -53,7 +53,7 @@ func TestHistory(t *testing.T) {
 	tty.expect("this node")
 	tty.expectPrompt("larry")
 	tty.send("history\r")
-	tty.expect("^    4  history$") // 1 to 3 are "spaces", "set spaces 77" and "members"
+	tty.expect("^    4  history$") // lines 1 to 3 are "spaces", "set spaces 77" and "members"
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,6 @@ func newTmuxHost(t *testing.T, env ...string) tmuxHost {
 	return h
 }
 
-// tmux runs a command against the lab's tmux server.
 func (h tmuxHost) tmux(args ...string) (string, error) {
 	cmd := exec.Command(h.tmuxPath, append([]string{"-L", "parking-parking"}, args...)...)
 	cmd.Env = h.env
@@ -47,7 +46,6 @@ func (h tmuxHost) awaitTitle(pane, pattern string) {
 	h.awaitAnswer(pattern, "display-message", "-p", "-t", pane, "#{pane_title}")
 }
 
-// awaitAnswer repeats a tmux command until its output matches pattern.
 func (h tmuxHost) awaitAnswer(pattern string, command ...string) {
 	h.t.Helper()
 	re, answer := regexp.MustCompile("(?m)"+pattern), ""
@@ -59,8 +57,7 @@ func (h tmuxHost) awaitAnswer(pattern string, command ...string) {
 // Full-screen programs use these sequences to enter and leave the alternate screen.
 const alternateScreen, normalScreen = "\x1b[?1049h", "\x1b[?1049l"
 
-// "parking lab" runs each node in a tmux pane. This test goes through a lab as a user would: restarting a node,
-// detaching and quitting.
+// "parking lab" runs each node in a tmux pane. A user must be able to restart a killed node, detach and quit.
 func TestLabInTmux(t *testing.T) {
 	h := newTmuxHost(t)
 	w := h.open(40, "lab", "larry", "gary", "--spaces", "20")
@@ -95,7 +92,7 @@ func TestLabInTmux(t *testing.T) {
 	again.expect(`^parking: a lab is already open for cluster parking; run "tmux -L parking-parking attach" to return to it`)
 	again.expectExit(1)
 
-	// The tmux server must exit with the last node.
+	// The tmux server must exit when the last node quits.
 	for _, pane := range []string{"lab.1", "lab.0"} {
 		if out, err := h.tmux("send-keys", "-t", pane, "quit", "Enter"); err != nil {
 			t.Fatal(out, err)
@@ -192,8 +189,7 @@ func TestLabInsideTmuxPassesCookie(t *testing.T) {
 	h.run("--sname", "moe", "--cookie", cookie, "-c", "await members 3")
 }
 
-// userConfig is a tmux.conf with a custom prefix key and colour, which a lab must honour, and many settings that it
-// must override or ignore.
+// userConfig is a user's tmux.conf. A lab must honour its prefix key and colour, and override or ignore the other settings.
 const userConfig = `
 set -g prefix C-a
 set -g status-style bg=red
@@ -228,9 +224,9 @@ func (h tmuxHost) mustTmux(args ...string) string {
 	return out
 }
 
-// checkNodesOfLab checks that userConfig hasn't affected the lab in window. There must be only larry's and gary's
-// panes, keys must go to one pane at a time, and tmux's environment must not reach the nodes, even after a restart. It
-// finishes by quitting both nodes.
+// checkNodesOfLab checks that userConfig hasn't broken the lab in the given tmux window. The window must hold only
+// larry's and gary's panes, keys must go to one pane at a time, and variables set in tmux must not reach the nodes,
+// even after a restart. It finishes by quitting both nodes.
 func (h tmuxHost) checkNodesOfLab(window string) {
 	h.t.Helper()
 	larry, gary := window+".1", window+".2"
@@ -249,8 +245,8 @@ func (h tmuxHost) checkNodesOfLab(window string) {
 	}
 }
 
-// The lab's own tmux server must use the user's keys and colours, but live exactly as long as the nodes, whatever
-// tmux.conf says.
+// When a lab starts its own tmux server, that server must use the user's prefix key and colours. Whatever tmux.conf
+// says, it must survive a detach and exit when the last node quits.
 func TestLabWithUserConfig(t *testing.T) {
 	h := newTmuxHost(t)
 	h.writeConfig(userConfig + "set -g destroy-unattached on\nset -s exit-unattached on\nset-hook -g client-detached kill-server\n")
@@ -290,10 +286,10 @@ func TestLabInsideUserTmux(t *testing.T) {
 	h.awaitAnswer(`\A1\n\z`, "list-windows", "-a", "-F", "#{window_index}")
 }
 
-// Pausing a node hands its terminal back to the shell, so "resume" continues it in the background. "fg" must then bring
-// back a working prompt.
+// Pausing a node hands its terminal back to the shell, so after "resume" the node runs as a background job. "fg" must
+// then bring back a working prompt.
 func TestResumedNodeReturnsToForeground(t *testing.T) {
-	bash := testkit.NeedsProgram(t, "bash", "-c", ":") // unlike sh, it restores the terminal's modes
+	bash := testkit.NeedsProgram(t, "bash", "-c", ":") // unlike sh, bash restores the terminal's modes
 	h := newTmuxHost(t, "PS1=shell$ ")
 	for _, command := range [][]string{
 		{"new-session", "-d", "-x", "100", "-y", "30", bash + " --norc -i"},

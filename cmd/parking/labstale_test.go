@@ -9,7 +9,6 @@ import (
 	"testing"
 )
 
-// refusal runs a command that the node must refuse, and returns the output.
 func (h *testHost) refusal(node, command string) string {
 	h.t.Helper()
 	cmd := exec.Command("parking", "attach", node, "-c", command)
@@ -58,7 +57,8 @@ func TestLabAfterGoRun(t *testing.T) {
 	if out, err := exec.Command("cp", installed, program).CombinedOutput(); err != nil {
 		t.Fatalf("copying %s to %s: %v\n%s", installed, program, err, out)
 	}
-	// testscript strips the directory from os.Args[0], so PATH must not lead to another copy of the program.
+	// The node looks for its binary on PATH, because testscript strips the directory from os.Args[0]. Build a PATH that
+	// has the tools the lab needs, but no other copy of parking.
 	for _, tool := range []string{"tmux", "stty", "sleep"} {
 		path, _ := exec.LookPath(tool)
 		if err := os.Symlink(path, filepath.Join(h.dir, tool)); err != nil {

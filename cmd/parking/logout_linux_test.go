@@ -10,8 +10,9 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Logging out can delete the runtime directory under a running node, which must still be reported as running. If a
-// newer node takes its name, both must warn, and the older one must become reachable again when the newer one exits.
+// Logging out can delete the runtime directory while a node is running, and "parking attach" must still say that the
+// node is running. If a new node takes its name, both nodes must warn, and the old one must become reachable again when
+// the new one exits.
 func TestNodeAfterLogout(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")
 	dir := filepath.Join(h.dir, "run")
@@ -21,7 +22,7 @@ func TestNodeAfterLogout(t *testing.T) {
 	if err != nil || len(nodes) != 1 {
 		t.Fatal(nodes, err)
 	}
-	h.signal("larry", syscall.SIGSTOP) // so that it can't restore its files too early
+	h.signal("larry", syscall.SIGSTOP) // so that larry can't recreate its runtime files yet
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}

@@ -120,10 +120,8 @@ func freePort(t *testing.T) string {
 	return strconv.Itoa(testkit.ReservePorts(t))
 }
 
-// scriptKey is the key for the *script in testscript.Env.Values.
 type scriptKey struct{}
 
-// script holds the nodes that a test script has started, by name.
 type script struct {
 	t     testing.TB
 	nodes map[string]*runningNode

@@ -43,8 +43,8 @@ func forward(t *testing.T, to string) string {
 	return l.Addr().String()
 }
 
-// The same --join address must work for the first node, whose own address it is, and for later ones, so that a whole
-// class can share a command line.
+// A whole class must be able to share one command line without --sname. The same --join address must therefore work
+// both for the first node, which listens on that address, and for later ones.
 func TestNamelessNodeJoinsOwnAddress(t *testing.T) {
 	h, port := newHost(t), freePort(t)
 	own := "127.0.0.1:" + port

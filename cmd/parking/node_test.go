@@ -46,7 +46,7 @@ func TestGreeting(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// The terminal may be on a projector, so the live page's key must appear only on request, and with a warning.
+// The terminal may be on a projector, so the live page's access key must appear only on request, and with a warning.
 func TestKeyOnlyOnRequest(t *testing.T) {
 	const warning = `^warning: this link controls every node, so keep it off shared screens\s+http://\S+\?key=\w+$`
 	h := newHost(t)

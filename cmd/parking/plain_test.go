@@ -26,7 +26,7 @@ func TestDumbTerminal(t *testing.T) {
 	larry.send("frobnicate\r")
 	larry.expect("^error: unknown command frobnicate; ")
 	larry.expectPrompt("larry")
-	larry.send("watch 50ms spaces\r") // its output proves that the line was read before Ctrl-C
+	larry.send("watch 50ms spaces\r") // await its output, so that Ctrl-C arrives after the line has been read
 	larry.expect("^100 spaces: 1 taken, 99 free$")
 	larry.send("\x03")
 	larry.expectPrompt("larry")
@@ -46,8 +46,8 @@ func TestDumbTerminal(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// An error must be wrapped to the window, even for the very first command. The plain prompt doesn't wrap other output,
-// so that width must not carry over.
+// A syntax error must be wrapped to the window's width, even if it is the very first command. With TERM=dumb other
+// output isn't wrapped, and the error must not turn wrapping on for the next command.
 func TestTypoWrapsOnlyItsOwnError(t *testing.T) {
 	const typo = "track_entry \"unclosed quote\r"
 	for _, term := range []string{"xterm", "dumb"} {
@@ -79,8 +79,8 @@ func TestPromptWithoutDeadlines(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// The prompt must work where /dev/tty can't be polled, as on macOS. Linux can't poll regular files, so the test mounts
-// one over /dev/tty. Line editing must survive unless the terminal's real device is covered too.
+// The prompt must work where /dev/tty can't be polled, as on macOS. To simulate that on Linux, the test mounts a
+// regular file over /dev/tty. Line editing must still work, unless the terminal's own device file is mounted over too.
 func TestTerminalWithoutPolling(t *testing.T) {
 	testkit.NeedsCommand(t, "the right to mount a file",
 		exec.Command("unshare", "--map-root-user", "--mount", "mount", "--bind", "plain_test.go", "/dev/tty"))

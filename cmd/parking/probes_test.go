@@ -9,8 +9,8 @@ import (
 	"parking/node/discover/dns/dnstest"
 )
 
-// While a node is joining or leaving, /readyz must fail and say why. /livez must succeed even while it is joining or
-// isolated.
+// While a node is joining or leaving, /readyz must fail and say why. /livez must succeed even while the node is joining
+// or isolated.
 func TestProbes(t *testing.T) {
 	h := newHost(t)
 	names, port := dnstest.Start(t), freePort(t)
@@ -39,7 +39,7 @@ func TestProbes(t *testing.T) {
 	larry.expectProbe("/livez", 200, "ok")
 	gary.expectProbe("/livez", 200, "ok")
 	h.run("attach", "larry", "-c", "heal", "-c", "await members 2 20s")
-	// A lone node exits immediately, too fast for a probe to see "leaving", so wait until gary sees larry again.
+	// Wait until gary sees larry again. Without peers, gary would exit too quickly for a probe to see "leaving".
 	h.run("attach", "gary", "-c", "await members 2 20s")
 
 	says := gary.watchReadiness()

@@ -23,7 +23,7 @@ func TestEventsAboveLine(t *testing.T) {
 	h.run("--sname", "gary", "-c", "track_entry THEIRS 2", "-c", "await converged")
 	larry.expect(`  \+ gary joined +2 nodes\n`)
 	larry.expect(`  > THEIRS came by gate 2 +gary\n`)
-	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the line is redrawn once per burst of events
+	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the half-typed line may be redrawn only after the last event
 	larry.send(" 1\r")
 	larry.expect(`^ok   98 of 100 spaces free$`)
 	larry.send("events off\r")
@@ -42,7 +42,7 @@ func TestEventsAboveLine(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// Notes on stderr must appear above the line being typed.
+// A "note:" message must appear above the line being typed.
 func TestNoticesAboveLine(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry", "--join", "127.0.0.1:1")
@@ -165,8 +165,8 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// expectMenu types keys and waits for a completion menu that matches menu. It retries with more keystrokes, because
-// attach suspends completion for a second if the node is slow to reply.
+// expectMenu types keys and waits for a completion menu that matches the pattern menu. If none appears, it presses more
+// keys to retry, because attach suspends completion for a second when the node is slow to reply.
 func (w *window) expectMenu(typed, menu string) {
 	w.t.Helper()
 	re := regexp.MustCompile("(?s)" + menu)
@@ -243,12 +243,12 @@ func TestTypingDuringEvents(t *testing.T) {
 				t.Errorf("the event of %s appears %d times", plate, n)
 			}
 		}
-		countedOnly := 0 // events that were only summarized
+		countedOnly := 0 // events that the prompt counted in a summary instead of showing
 		for _, m := range regexp.MustCompile(`(\d+) events? not shown|caught up: (\d+) vehicles? came|\+(\d+) vehicles? by gary`).FindAllStringSubmatch(w.text(), -1) {
 			n, _ := strconv.Atoi(m[1] + m[2] + m[3])
 			countedOnly += n
 		}
-		if end == "left" && len(shown)+countedOnly < events*9/10 { // events may be lost if gary failed instead of leaving
+		if end == "left" && len(shown)+countedOnly < events*9/10 { // if gary failed rather than left, events may have been lost
 			t.Errorf("of %d events the prompt has shown %d and counted %d", events, len(shown), countedOnly)
 		}
 		w.send("quit\r")
@@ -271,7 +271,7 @@ func (h *testHost) startWithPipe(args ...string) (*exec.Cmd, io.WriteCloser) {
 	return cmd, in
 }
 
-// The README's sessions must work when pasted verbatim into one node's prompt.
+// The README's example sessions must work when pasted verbatim into one node's prompt.
 func TestPasteReadme(t *testing.T) {
 	page, err := os.ReadFile("../../README.md")
 	if err != nil {
@@ -304,8 +304,8 @@ func TestPasteReadme(t *testing.T) {
 	}
 }
 
-// "gary>" must move larry's prompt to gary. "quit", Ctrl-D, "larry>" and gary's death must each bring it back without
-// stopping larry.
+// Typing "gary>" at larry's prompt must connect the prompt to gary. It must return to larry, without stopping larry,
+// after "quit", Ctrl-D, "larry>" or gary's death.
 func TestPromptMovesToAnotherNode(t *testing.T) {
 	h := newHost(t)
 	larry, gary := h.open(40, "--sname", "larry"), h.open(24, "--sname", "gary")
@@ -324,7 +324,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	gary.expectExit(137)
 	larry.send("gary> read\r")
 	larry.expect("^error: gary does not run on this computer; ")
-	larry.expect(strings.ReplaceAll("or if it is down, start it here", " ", `\s+`)) // gary might be running on another machine
+	larry.expect(strings.ReplaceAll("or if it is down, start it here", " ", `\s+`)) // larry can't tell if gary is down or remote
 	larry.expectPrompt("larry")
 	larry.send("quit\r")
 	larry.expectExit(0)

@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Quitting the last node must warn that the lot will be lost and leave time for Ctrl-C, unless the lot has been saved.
+// Quitting the last node must warn that the lot will be lost, and leave time to cancel with Ctrl-C and save it.
 func TestQuitAtLastNode(t *testing.T) {
 	for name, keys := range map[string]string{"quit": "quit\r", "Ctrl-D": "\x04"} {
 		t.Run(name, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestSignalAfterCancelledQuit(t *testing.T) {
 	larry.expectExit(128 + int(syscall.SIGTERM))
 }
 
-// Quitting behind a cut must warn of possible data loss, even though the other side is still listed as alive.
+// A node that quits during a partition must warn of possible data loss, even though it still lists the other side as alive.
 func TestQuitBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits for the timeouts of a leave")
 	h := newHost(t)
@@ -65,8 +65,8 @@ func TestQuitBehindCut(t *testing.T) {
 	gary.expectExit(0)
 }
 
-// Behind a cut, gary sees larry as failed and takes over its gates. On quitting, gary must claim to be the last node
-// only if larry's copy of the lot is really gone.
+// During a partition, gary sees larry as failed whether or not larry is running. On quitting, gary must claim to be the
+// last node only if larry's copy of the lot is really gone.
 func TestQuitAloneBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -101,8 +101,8 @@ func TestQuitAloneBehindCut(t *testing.T) {
 	}
 }
 
-// Under Raft, a restarted voter keeps its name but not its log, so it must not count as a copy of the lot. One
-// up-to-date member is enough, though.
+// Under Raft, a restarted voter keeps its name but loses its log. When an isolated gary quits, it must warn that it is
+// the last node if both other voters have restarted, but not if one still holds the lot.
 func TestQuitBehindCutWithLostVoters(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for name, lost := range map[string][]string{"one killed": {"harry"}, "two restarted": {"harry", "larry"}} {
@@ -141,8 +141,8 @@ func TestQuitBehindCutWithLostVoters(t *testing.T) {
 	}
 }
 
-// A frozen member is still listed as alive, but must not count as a copy of the lot. The last node must warn exactly
-// once, whether it quits or is signalled.
+// A frozen member is still listed as alive, but can't be relied on to keep the lot. The other node must warn exactly
+// once that it is the last, whether it quits or gets SIGTERM.
 func TestQuitBesideFrozenMember(t *testing.T) {
 	for how, want := range map[string]string{
 		"quit":   `larry is the last node\. The lot \(1 vehicle\) will be lost when it exits`,

@@ -12,7 +12,6 @@ import (
 	"parking/repl/settings"
 )
 
-// expectRefusal runs line on the named node, and expects it to fail with output matching want.
 func (h *testHost) expectRefusal(name, line, want string) {
 	h.t.Helper()
 	w := h.open(24, "attach", name, "-c", line)
@@ -35,7 +34,8 @@ func TestRestartInLab(t *testing.T) {
 		if out := h.run("attach", "larry", "-c", "restart gary"); !strings.Contains(out, "gary starts again") {
 			t.Errorf("%s: restart answered %q", why, out)
 		}
-		// "restart" returns before the new process is up, and larry may still list the old one as alive.
+		// "restart" returns before the new process is up, and larry may still list the old one as alive, so check the
+		// runtime directory first.
 		awaitNodes(t, filepath.Join(h.dir, "run"), 2)
 		h.run("attach", "larry", "-c", "await members 2 10s")
 		h.run("attach", "gary", "-c", "await members 2 10s")
@@ -57,7 +57,6 @@ func TestRestartInLab(t *testing.T) {
 	h.expectRefusal("larry", "restart bob", "bob was not started by the lab of larry")
 }
 
-// Outside a lab, "restart" must fail and explain why.
 func TestRestartOutsideLab(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry")
@@ -93,7 +92,8 @@ func (h *testHost) runPasted(line string) string {
 	return string(out)
 }
 
-// The commands that a node suggests for starting another must work when pasted, whatever its own flags were.
+// A node prints shell commands for starting another node. They must work when pasted, whichever flags the first node
+// was started with.
 func TestPrintedStartCommandsWork(t *testing.T) {
 	for name, flags := range map[string][]string{
 		"a typed cookie":  {"--cookie", "it's"},

@@ -106,7 +106,7 @@ func TestRollingRestart(t *testing.T) {
 		t.Errorf("the verdict is %+v", report)
 	}
 	for _, c := range report.Checks {
-		if c.Name == "gates" { // only logged; gate downtime is tested in virtual time
+		if c.Name == "gates" { // log gate downtime without checking it; virtual-time tests do that
 			t.Logf("%d acknowledged changes; gates %s: %s", total, c.Word, c.Text)
 		}
 	}
@@ -148,7 +148,6 @@ func (h *testHost) recordVehicles(ctx context.Context, name string, acked *plate
 	}
 }
 
-// plateList is safe for concurrent use.
 type plateList struct {
 	mu  sync.Mutex
 	all []string
@@ -166,8 +165,8 @@ func (w *plateList) plates() []string {
 	return slices.Clone(w.all)
 }
 
-// gatesMovedAt waits for a node to log that gates moved for the given reason, such as "larry left", and returns the
-// earliest such time.
+// gatesMovedAt waits for any of the services to log that gates moved for the given reason, such as "larry left", and
+// returns the time of the earliest such record.
 func (h *testHost) gatesMovedAt(services map[string]*service, why string) (first time.Time) {
 	h.t.Helper()
 	for late := time.Now().Add(testkit.Patience); first.IsZero(); time.Sleep(5 * time.Millisecond) {

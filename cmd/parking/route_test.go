@@ -10,12 +10,12 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Kinds of entrance, used as indexes into a route's outcomes.
+// Kinds of entrance (ways to give a node commands; see entrance_test.go). They index the outcomes in routes.
 const (
 	terminalPrompt = iota
-	oneNode        // scripts and sessions
-	clusterPage    // the demo's page and the browser tab
-	nodePage       // a node's own page
+	oneNode        // scripts and sessions, where a "gary>" prefix doesn't switch nodes
+	clusterPage    // pages for a whole cluster: the demo's and the in-browser simulation
+	nodePage       // the live page that a single node serves
 )
 
 var entrances = []struct {
@@ -23,7 +23,7 @@ var entrances = []struct {
 	kind     int
 	open     func(*testHost) seat
 	quit     string // the outcome.fate to expect when larry is told to quit
-	restarts bool   // whether "restart" can start a node here
+	restarts bool   // whether "restart" can start a node from this entrance
 }{
 	{"own prompt", terminalPrompt, openOwnPrompt, "-larry", false},
 	{"attach", terminalPrompt, openAttach, "", false},
@@ -39,11 +39,11 @@ var entrances = []struct {
 	{"tab", clusterPage, openTab, "-larry", true},
 }
 
-// An outcome is a pattern for what the user sees, plus the nodes' fate: "-gary" if gary exits, "+gary" if it starts or
-// restarts.
+// An outcome is the expected result of a line. seen is a pattern for the output. fate lists the affected nodes: "-gary"
+// if gary exits, "+gary" if it starts or restarts.
 type outcome struct{ seen, fate string }
 
-const asEntrance = "?" // a placeholder fate, replaced by the entrance's quit field
+const asEntrance = "?" // a fate that depends on the entrance; see entrances' quit field
 
 func everywhere(o outcome) [4]outcome { return [4]outcome{o, o, o, o} }
 
@@ -63,8 +63,8 @@ var (
 	startsAgain = "starts again|starts it|starts the node"
 )
 
-// routes lists lines to type at larry, with the expected outcome for each kind of entrance. FILE is a script containing
-// "quit".
+// routes lists lines to type at larry, with the expected outcome for each kind of entrance. FILE stands for a script
+// containing "quit".
 var routes = []struct {
 	line     string
 	outcomes [4]outcome
@@ -104,8 +104,8 @@ var routes = []struct {
 	{"gary>", [4]outcome{{"this prompt is on gary now", ""}}},
 }
 
-// However a line is entered, it must run on the node that the manual specifies, and never stop a node that the user
-// didn't mean.
+// Whether a line comes from a prompt, a script or a web page, it must run on the node that the manual specifies, and
+// never stop a node that the user didn't mean to stop.
 func TestEveryEntrance(t *testing.T) {
 	for _, e := range entrances {
 		t.Run(e.name, func(t *testing.T) {

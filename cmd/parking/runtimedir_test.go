@@ -11,7 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A node must warn if another user controls its runtime directory, except in a pod, whose emptyDir is private anyway.
+// A node must warn if another user controls its runtime directory, except in a Kubernetes pod, where the directory is a
+// private emptyDir volume.
 func TestExposedRuntimeDir(t *testing.T) {
 	h := newHost(t)
 	dir := filepath.Join(h.dir, "run")
@@ -19,7 +20,8 @@ func TestExposedRuntimeDir(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.GiveAway(t, dir, 12345, -1)
-	// A pod needs a fixed port. Occupying it makes the node exit right after reserving its name.
+	// With --pod-ip, a node won't pick a free port, so pass one. Keeping that port busy makes the node exit right after
+	// it has checked the directory.
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

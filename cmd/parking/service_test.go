@@ -14,7 +14,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// secret is the cookie that startService gives its nodes. The test fails if one of them logs it.
+// secret is the cookie that startService gives its nodes. The test fails if a node logs it.
 const secret = "S3CR3T-of-the-lot"
 
 // A service is a node run by "parking serve", which has no prompt. Send it commands with h.run("attach", name, "-c", line).
@@ -51,7 +51,6 @@ func (h *testHost) startService(name string, flags ...string) *service {
 	return s
 }
 
-// logLine holds the attributes of one JSON log record.
 type logLine map[string]any
 
 // parseLog parses a JSON log, ignoring an unfinished last line.
@@ -67,8 +66,8 @@ func (s *service) parseLog(text string) (all []logLine) {
 	return all
 }
 
-// awaitLog waits for the first record whose msg is exactly message, and returns its attr. It searches from the start of
-// the log.
+// awaitLog waits until the log contains a record whose msg is exactly message, and returns the value of attr in the
+// first such record.
 func (s *service) awaitLog(message, attr string) (value string) {
 	s.t.Helper()
 	if !s.Log.Poll(testkit.Patience, func(text string) bool {
@@ -88,7 +87,7 @@ func (s *service) awaitLog(message, attr string) (value string) {
 var probeClient = &http.Client{Timeout: testkit.Patience}
 
 // probe GETs path from the node, and returns the status code and trimmed body. If the request fails, it returns 0 and
-// the error.
+// the error text.
 func (s *service) probe(path string) (code int, text string) {
 	r, err := probeClient.Get(s.webURL + path)
 	if err != nil {
@@ -102,7 +101,6 @@ func (s *service) probe(path string) (code int, text string) {
 	return r.StatusCode, strings.TrimSpace(string(b))
 }
 
-// awaitReady polls /readyz until it returns 200.
 func (s *service) awaitReady() *service {
 	s.t.Helper()
 	s.awaitProbe("/readyz", func(code int, _ string) bool { return code == http.StatusOK })
@@ -125,8 +123,8 @@ func (s *service) awaitProbe(path string, condition func(code int, text string) 
 	}
 }
 
-// watchReadiness polls /readyz until the node exits or stopWatching is called. stopWatching returns the responses with
-// repeats collapsed, and when the last successful probe began.
+// watchReadiness polls /readyz until the node exits or stopWatching is called. stopWatching returns the responses, with
+// consecutive duplicates removed, and the start time of the last successful probe.
 func (s *service) watchReadiness() (stopWatching func() (answers string, ready time.Time)) {
 	stop, done := make(chan struct{}), make(chan struct{})
 	var answers []string
@@ -161,7 +159,6 @@ func (s *service) watchReadiness() (stopWatching func() (answers string, ready t
 	}
 }
 
-// expectProbe probes path once, and checks the status code and body.
 func (s *service) expectProbe(path string, code int, text string) {
 	s.t.Helper()
 	if got, said := s.probe(path); got != code || said != text {

@@ -77,10 +77,10 @@ type window struct {
 	pty           *os.File
 	shell         *exec.Cmd
 	raw           testkit.Output // all output, including the shell's
-	output        testkit.Output // the same, without escape sequences or carriage returns
+	output        testkit.Output // raw without escape sequences or carriage returns
 	partialEscape []byte         // an escape sequence that is still incomplete
 	matchedLen    int            // bytes of output that expect has consumed
-	outputEnded   chan struct{}  // closed when all output has been read
+	outputEnded   chan struct{}
 }
 
 const windowScript = `trap : INT HUP TERM; echo "before $(stty -g)"; parking "$@"; code=$?; echo; echo "code $code after $(stty -g)"`
@@ -124,7 +124,7 @@ func (w *window) Write(p []byte) (int, error) {
 	w.partialEscape = append(w.partialEscape, p...)
 	whole := len(w.partialEscape)
 	if esc := bytes.LastIndexByte(w.partialEscape, 0x1b); esc >= 0 && escapeSequence.FindIndex(w.partialEscape[esc:]) == nil {
-		whole = esc // hold it back until the rest arrives
+		whole = esc // hold back an incomplete escape sequence until the rest arrives
 	}
 	_, _ = w.output.Write(escapeSequence.ReplaceAll(w.partialEscape[:whole], nil))
 	w.partialEscape = append(w.partialEscape[:0], w.partialEscape[whole:]...)
@@ -171,7 +171,7 @@ func (w *window) expectExit(code int) {
 		w.t.Errorf("exit code %s, not %d:\n%s", m[1], code, w.text())
 	}
 	before := regexp.MustCompile(`(?m)^before (\S+)$`).FindStringSubmatch(w.text())
-	// macOS itself sets PENDIN, 0x20000000, when a terminal returns to canonical mode.
+	// Ignore the PENDIN flag (0x20000000), which macOS sets by itself when a terminal returns to canonical mode.
 	if before == nil || before[1] != strings.Replace(m[2], ":lflag=20000", ":lflag=", 1) {
 		w.t.Errorf("the terminal's modes were %q, and now are %q", before, m[2])
 	}
