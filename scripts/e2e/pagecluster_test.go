@@ -23,8 +23,8 @@ type pageNode struct {
 	address string // the page's URL, including its key
 }
 
-// mustRun runs a command until it succeeds. On a busy machine a peer may time out or a gate may be moving, so it
-// retries "unreachable" and "unknown" errors, for up to testkit.Patience. Other errors fail the test.
+// mustRun runs a command, and fails the test unless it succeeds. On a busy machine a peer may time out or a gate may be
+// moving, so "unreachable" and "unknown" errors are retried for up to testkit.Patience.
 func (n *pageNode) mustRun(line string) {
 	n.t.Helper()
 	mayBeDone := false
@@ -67,17 +67,16 @@ func (n *pageNode) mustReach(line string) {
 	}
 }
 
-// startPageNodes starts a cluster with the given ledger and a lot of four spaces.
 func startPageNodes(t testing.TB, ledger string, names ...string) (all []*pageNode) {
 	t.Helper()
 	start := openPageGroup(t, ledger)
-	for _, name := range names { // one at a time, to fix their order on the page
+	for _, name := range names { // one at a time, so the page lists them in this order
 		all = append(all, start(name))
 	}
 	return all
 }
 
-// openPageGroup is like startPageNodes, but returns a function that starts one node per call.
+// openPageGroup returns a function that starts one node per call, all in the same cluster.
 func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNode) {
 	t.Helper()
 	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Temp: "/tmp"})
@@ -148,7 +147,7 @@ func (c *pageTest) step(name string, play func()) {
 	}
 }
 
-// A moment is a snapshot of a page, taken when it matched the nodes. testHistory revisits it.
+// A moment records what a page showed at one point, so that testHistory can rewind to it and compare.
 type moment struct {
 	tab      *tab
 	position float64 // timeline position of the latest event
@@ -161,12 +160,11 @@ type shownNode struct {
 	IsDead   bool
 	Gates    []int
 	Digest   string
-	Count    string   // such as "6 vehicles in 4 spaces"
-	Vehicles []string // plates
+	Count    string // such as "6 vehicles in 4 spaces"
+	Vehicles []string
 	Marked   []string // plates highlighted because some nodes don't have them
 }
 
-// moment returns what the page shows as of its latest event.
 func (p *tab) moment() moment {
 	p.t.Helper()
 	now := evaluate[struct {
@@ -189,8 +187,8 @@ func byName(nodes []shownNode) map[string]shownNode {
 	return all
 }
 
-// awaitLots waits until every page shows the wanted plates for each node, and the same digest as the node itself. It
-// records that state in c.moments.
+// awaitLots waits until every page shows the wanted plates for each node, along with the digest that the node itself
+// reports. It then appends a snapshot of each page to c.moments.
 func (c *pageTest) awaitLots(want map[*pageNode]string) {
 	c.larry.t.Helper()
 	var problem string
@@ -231,7 +229,6 @@ func (c *pageTest) compareLots(want map[*pageNode]string) (problem string) {
 	return ""
 }
 
-// everywhere returns an argument for awaitLots that expects the same plates on all nodes.
 func (c *pageTest) everywhere(plates string) map[*pageNode]string {
 	return map[*pageNode]string{c.larry: plates, c.gary: plates, c.harry: plates}
 }

@@ -37,7 +37,8 @@ func TestPageLayout(t *testing.T) {
 			harry.mustReach("partition larry | gary harry")
 			for _, plate := range []string{"2FAST4U", "HARRY 1"} {
 				harry.mustRun(fmt.Sprintf("track_entry %q 2", plate))
-				larry.outcome(fmt.Sprintf("track_entry %q 1", strings.Replace(plate, "HARRY", "LARRY", 1))) // refused under Raft
+				// Ignore the outcome, since under Raft the isolated larry can't admit a vehicle.
+				larry.outcome(fmt.Sprintf("track_entry %q 1", strings.Replace(plate, "HARRY", "LARRY", 1)))
 			}
 			p.await("harry has four vehicles", "observer.node('harry').vehicles.length === 4")
 			p.await("larry misses the others", "!['running', 'follows gary', 'follows harry'].includes(observer.node('larry').state)")
@@ -59,8 +60,8 @@ func TestPageLayout(t *testing.T) {
 	}
 }
 
-// At every window size, viewers of a session must be able to see the diagram, the reason a step failed, and the
-// controls for the next step without scrolling.
+// When a session is presented with --step, the diagram, the reason for a failed step and the controls for the next step
+// must all be visible without scrolling, at every window size.
 func TestLayoutOfShow(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)
@@ -87,7 +88,6 @@ func TestLayoutOfShow(t *testing.T) {
 	p.wantClean()
 }
 
-// resize sets the window size and waits for the page to redraw.
 func (p *tab) resize(size [2]int64) {
 	p.t.Helper()
 	p.do(chromedp.EmulateViewport(size[0], size[1]))

@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// When the page truncates a node's name, the end must stay readable. These names have digits and hyphens at their ends,
-// which a right-to-left box would reorder.
+// When the page truncates a node's name, the end must stay readable. The page uses right-to-left CSS to clip the start
+// instead, which could reorder the leading and trailing digits and hyphens in these names.
 func TestPageKeepsEndsOfNames(t *testing.T) {
 	t.Parallel()
 	const unbreakable = "workshopeucentralparkingnumber00"

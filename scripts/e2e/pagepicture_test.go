@@ -48,7 +48,6 @@ func TestManualShowsPage(t *testing.T) {
 	}
 }
 
-// takePictures stages a partition that cuts larry off, and saves a screenshot in each theme.
 func takePictures(t *testing.T) {
 	browser := startBrowser(t)
 	nodes := startPageNodes(t, "crdt", "larry", "gary", "harry")

@@ -28,7 +28,6 @@ func TestPageRaft(t *testing.T) {
 	c.step("the leader dies", c.testElection)
 }
 
-// leader returns the current leader and term, according to n.
 func (n *pageNode) leader() (l *leadership) {
 	n.t.Helper()
 	l = new(leadership)
@@ -60,7 +59,7 @@ type request struct {
 	Outcome       string
 }
 
-// testCommit checks that no node is shown committing an entry before two nodes have stored it.
+// testCommit checks that the pages never show an entry as committed until two of the three nodes have stored it.
 func (c *pageTest) testCommit() {
 	c.gary.mustRun(`track_entry "ABC 123" 2`)
 	c.awaitLots(c.everywhere("ABC 123"))
@@ -80,19 +79,19 @@ func (c *pageTest) testCommit() {
 	}
 }
 
-// showsMajority reports whether the page saw the request for plate pending on all three nodes. If so, it also checks
-// that none committed it before the second had stored it.
+// showsMajority reports whether the page saw the request for plate pending on all three nodes. If so, it also fails the
+// test if any node committed the request before two nodes had stored it.
 func (p *tab) showsMajority(plate string) (found bool) {
 	p.t.Helper()
 	p.await("the request for "+plate+" waits nowhere", fmt.Sprintf("observer.requests(%q).every(r => r.ended)", plate))
-	requests := make(map[int][]request) // by log index, since gary may have to resend on a busy machine
+	requests := make(map[int][]request) // keyed by log index, since gary may resend the request on a busy machine
 	for _, r := range evaluate[[]request](p, fmt.Sprintf("observer.requests(%q)", plate)) {
 		if r.Outcome == "committed" {
 			requests[r.Index] = append(requests[r.Index], r)
 		}
 	}
 	for _, all := range requests {
-		if len(all) < 3 { // inconclusive: a node that the page missed may have completed the majority
+		if len(all) < 3 { // can't tell when a majority had it, as the page missed a node's report
 			continue
 		}
 		found = true
@@ -106,7 +105,8 @@ func (p *tab) showsMajority(plate string) (found bool) {
 	return found
 }
 
-// testMinority isolates the leader, which briefly keeps appending requests. The pages must show a new leader replacing them.
+// testMinority sends a request to an isolated leader, which appends it to its log but can't commit it. After the
+// partition heals, the pages must show that the request was replaced.
 func (c *pageTest) testMinority() {
 	var leader *pageNode
 	// On a busy machine, the leader may step down before the request arrives. If so, start over.
@@ -140,7 +140,8 @@ func (c *pageTest) testMinority() {
 	}
 }
 
-// testLogs switches one page to the Raft logs and back. Nodes must not report their logs until a viewer asks.
+// testLogs switches one page to the view of the Raft logs and back. Until then, the nodes' events must not include log
+// contents.
 func (c *pageTest) testLogs() {
 	p := c.tabs[0]
 	p.await("no event has had a tail", `observer.events.every(e => e.kind !== 'group' || !e.group.tail)`)

@@ -61,8 +61,8 @@ func BenchmarkFrame(b *testing.B) {
 	b.ReportMetric((p.metric(seconds)-before)*1000/float64(b.N*frames), "ms/frame")
 }
 
-// openBusyPage runs actions in a blank tab, then loads a three-node live page there and fills it with events. It draws
-// some warm-up frames, since the first ones also lay out the labels.
+// openBusyPage runs actions in a blank tab, then loads a three-node live page there and fills it with events. It also
+// draws some frames as a warm-up, because the first frames do extra work to lay out the labels.
 func openBusyPage(t testing.TB, actions ...chromedp.Action[chromedp.Void]) *tab {
 	t.Helper()
 	browser := startBrowser(t)
@@ -80,7 +80,6 @@ func (p *tab) drawFrames() {
 	evaluate[any](p, fmt.Sprintf("observer.drawFrames(%d)", frames))
 }
 
-// metric returns a DevTools performance metric.
 func (p *tab) metric(name string) float64 {
 	p.t.Helper()
 	result, err := chromedp.Call(p.ctx, performance.GetMetrics, cdp.Empty{})
@@ -105,7 +104,7 @@ func (p *tab) takeBlocks() (blocks float64) {
 		p.t.Fatal(err)
 	}
 	for _, script := range coverage.Result {
-		if !strings.HasSuffix(script.URL, ".js") { // injected by the test
+		if !strings.HasSuffix(script.URL, ".js") { // skip scripts injected by the test
 			continue
 		}
 		for _, function := range script.Functions {

@@ -46,7 +46,6 @@ func (c *pageTest) testMarkup() {
 	c.awaitLots(c.everywhere("ABC 123"))
 }
 
-// parsePicture returns the text nodes and element names in an SVG document.
 func parsePicture(t testing.TB, picture string) (texts, elements []string) {
 	t.Helper()
 	for d := xml.NewDecoder(strings.NewReader(picture)); ; {
@@ -97,7 +96,7 @@ func (c *pageTest) testKeyboard() {
 	// Tab must reach everything clickable.
 	p.do(chromedp.Evaluate[chromedp.Void]("observer.forgetFocus()"))
 	missed := []string{"anything"}
-	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // new buttons may appear meanwhile
+	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // the page may gain buttons while we tab through it
 		p.send(kb.Tab)
 		evaluate[bool](p, "observer.noteFocus()")
 		missed = evaluate[[]string](p, "observer.unfocused()")
@@ -116,7 +115,7 @@ func (c *pageTest) testKeyboard() {
 	p.await("the space bar stops the time", "parking.mode === 'still'")
 	p.press("l")
 	p.await("L returns to the present", "parking.mode === 'live'")
-	// Step back to the vehicle's entry, since the nodes may have made changes of their own after it.
+	// Rewind to KEY 1's entry. It may not be the latest change, since nodes also make changes of their own.
 	if !p.stepBack("parking.pointer.latestMark.plate === 'KEY 1'") {
 		p.t.Error("the page has no mark for KEY 1")
 	}
@@ -139,7 +138,6 @@ func (c *pageTest) testKeyboard() {
 	}
 }
 
-// testWidths checks that nothing overflows the window, narrow or wide.
 func (c *pageTest) testWidths() {
 	p := c.tabs[0]
 	for _, width := range []int64{400, 1024, 1440} {
@@ -148,7 +146,8 @@ func (c *pageTest) testWidths() {
 	}
 }
 
-// testReload checks that the pages survive a reload, with a browser cookie standing in for the key in the URL.
+// testReload checks that the pages survive a reload. The access key is gone from the URL by then, so a browser cookie
+// must authorize the request.
 func (c *pageTest) testReload() {
 	for _, p := range c.tabs {
 		p.do(chromedp.Reload())
@@ -160,8 +159,8 @@ func (c *pageTest) testReload() {
 	c.awaitLots(map[*pageNode]string{c.larry: "ABC 123, G 1, H 1, KEY 1, L 1, L 2, TWICE", c.gary: "ABC 123, G 1, H 1, KEY 1, L 1, L 2, TWICE"})
 }
 
-// testServerDeath kills gary while its page is open. Another node must take over serving it, so that the same tab shows
-// the death and keeps its history.
+// testServerDeath kills gary while its page is open. Another node must take over serving the page, so that the same tab
+// shows gary as dead and keeps its history.
 func (c *pageTest) testServerDeath() {
 	p := c.tabs[1]
 	c.larry.mustRun(`track_exit "G 1" 1`)
@@ -173,8 +172,8 @@ func (c *pageTest) testServerDeath() {
 	c.awaitLots(map[*pageNode]string{c.larry: "ABC 123, KEY 1, L 1, L 2, TWICE"})
 }
 
-// testSilentServer pauses gary while its page is open. A paused process keeps its port, so no node can take over. The
-// page must say that gary isn't responding, and link to larry's.
+// testSilentServer pauses gary while its page is open. A paused process keeps its port, so no other node can take over
+// the page. The page must say that gary isn't responding, and link to larry's page.
 func (c *pageTest) testSilentServer() {
 	p := c.tabs[1]
 	c.larry.mustRun("pause gary")

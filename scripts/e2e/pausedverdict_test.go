@@ -9,7 +9,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// --verdict and "parking compare" query a node when the session ends. They must not hang on one that the session left paused.
+// When a session ends, --verdict and "parking compare" query one of its nodes. They must not hang if the session left
+// nodes paused.
 func TestVerdictWithPausedNodes(t *testing.T) {
 	testkit.NeedsLong(t, "a verdict waits for paused nodes")
 	t.Parallel()

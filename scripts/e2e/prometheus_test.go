@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// The metrics that a real Prometheus scrapes from three nodes must match the commands they ran, and not be mixed up
-// with those of a second cluster on the same host.
+// The metrics that a real Prometheus scrapes from three nodes must reflect the commands that were run. Metrics from a
+// second cluster on the same host must stay separate.
 func TestPrometheus(t *testing.T) {
 	testkit.NeedsProgram(t, "prometheus", "--version")
 	testkit.NeedsProgram(t, "promtool", "--version")
@@ -62,7 +62,7 @@ func TestPrometheus(t *testing.T) {
 		`sum(parking_gate_call_seconds_count{cluster="parking",outcome="refused"})`:  1,
 		`sum(parking_refusals_total{cluster="parking",code="present"})`:              1,
 		`sum(parking_refusals_total{cluster="parking",code="absent"})`:               1,
-		// Each of the 13 changes is counted on the two other nodes.
+		// Each of the 13 changes (11 entries, 2 exits) is timed by the two nodes that receive it.
 		`sum(parking_convergence_seconds_count{cluster="parking"})`:                                                        26,
 		`sum(parking_convergence_seconds_count{cluster="other"})`:                                                          0,
 		`min(parking_members{cluster="parking",state="alive"})`:                                                            3,
@@ -84,8 +84,8 @@ func TestPrometheus(t *testing.T) {
 	}
 }
 
-// checkPageQueries checks that each query in docs/service.md returns one plausible number per cluster. It widens their
-// range from a minute to an hour, since the test may take longer than a minute.
+// checkPageQueries runs each query in docs/service.md, and checks that the result is plausible for both clusters. It
+// replaces [1m] ranges with [1h], since the test may take longer than a minute.
 func checkPageQueries(t *testing.T, p *prometheus) {
 	t.Helper()
 	blocks := regexp.MustCompile("(?s)```promql\n(.*?)\n```").FindAllStringSubmatch(readRepoFile(t, "docs/service.md"), -1)
@@ -136,7 +136,6 @@ func checkAnswer(query string, got map[string]float64) (want string) {
 	return ""
 }
 
-// checkWithPromtool lints a node's metrics.
 func checkWithPromtool(t *testing.T, n *serviceNode) {
 	t.Helper()
 	resp, err := http.Get("http://" + n.webAddr + "/metrics")

@@ -42,8 +42,9 @@ func TestFounding(t *testing.T) {
 	})
 }
 
-// With --data, both ledgers must keep their guarantees across crashes. While 16 users move vehicles in and out, some or all
-// of the three nodes are killed simultaneously and restarted. "verdict" then checks the history of all the processes.
+// With --data, both ledgers must keep their guarantees across crashes. While 16 users move vehicles in and out, some or
+// all of the three nodes are killed simultaneously and restarted. "verdict" then checks the whole history, including
+// what happened before the crashes.
 func TestRandomCrashes(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -117,7 +118,6 @@ func runClusters(t *testing.T, names, flags []string, play round) {
 	}
 }
 
-// openGroup returns an empty group of node processes, which is closed when the test ends.
 func openGroup(t *testing.T, program, ledger string) *process.Group {
 	t.Helper()
 	group, err := process.Open(process.Config{Exe: program, Env: testkit.Env(t), Temp: testkit.ShortDir(t), Ledger: ledger})
@@ -169,7 +169,7 @@ func disturbNodes(t *testing.T, ctx context.Context, r *rand.Rand, nodes []*proc
 		pause(time.Second)
 		n, other := nodes[r.IntN(3)], nodes[r.IntN(3)]
 		switch r.IntN(3) {
-		case 0: // freeze the node, maybe long enough to lose its gates
+		case 0: // freeze the node, possibly for so long that others take over its gates
 			_ = n.Signal(syscall.SIGSTOP)
 			pause(4 * time.Second)
 			_ = n.Signal(syscall.SIGCONT)

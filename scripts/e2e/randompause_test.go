@@ -24,8 +24,8 @@ var (
 	pauseSeed   = flag.Uint64("pause-seed", 0, "the seed of the first cluster of TestRandomPauses (0: see testkit.Seed)")
 )
 
-// On every awake node, "faults" must list exactly the processes that are paused, according to both ps and a model.
-// Random steps pause and resume real processes, even across a partition, while nodes die, leave and restart.
+// On every node that isn't paused, "faults" must list exactly the nodes that are. The test randomly pauses, resumes,
+// isolates, stops and restarts real processes. After each step, it compares "faults" and ps with its own model.
 func TestRandomPauses(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -54,13 +54,13 @@ type pauseCluster struct {
 	t     *testing.T
 	env   []string
 	rand  *rand.Rand
-	nodes map[string]*pauseNode // running or paused
+	nodes map[string]*pauseNode // nodes that are up, including paused ones
 }
 
 type pauseNode struct {
 	*testkit.Process
 	isPaused bool
-	pauser   *pauseNode // nil after a self-pause, which any neighbour may have carried out
+	pauser   *pauseNode // who paused it; nil if it paused itself, as any peer may then have sent the signal
 }
 
 func (c *pauseCluster) pick(names []string) string { return names[c.rand.IntN(len(names))] }
@@ -92,13 +92,12 @@ func (c *pauseCluster) must(at, line string) {
 	}
 }
 
-// isStopped uses ps, so as to share no code with the program under test.
+// isStopped asks ps whether the process is suspended, so that the check doesn't rely on the code under test.
 func (n *pauseNode) isStopped() bool {
 	out, _ := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(n.Cmd.Process.Pid)).Output()
 	return strings.HasPrefix(strings.TrimSpace(string(out)), "T")
 }
 
-// check compares the model with the process states and with each awake node's "faults".
 func (c *pauseCluster) check() {
 	var want []string
 	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
@@ -124,8 +123,8 @@ func (c *pauseCluster) check() {
 	}
 }
 
-// pause types a "pause" command for a random node, possibly the one whose prompt it uses. The command must be refused
-// if the target is already paused, or is the last one awake.
+// pause tells one node to pause a random node, possibly itself. The command must be refused if the target is already
+// paused, or is the last node awake.
 func (c *pauseCluster) pause(at string) {
 	name := c.pick(slices.Sorted(maps.Keys(c.nodes)))
 	n := c.nodes[name]
@@ -148,8 +147,8 @@ func (c *pauseCluster) pause(at string) {
 	testkit.Await(c.t, "the pause of "+name, n.isStopped)
 }
 
-// pauseBriefly pauses another node with a time limit, and checks that it resumes, but not early. If a third node is
-// awake, the pausing node may be killed in the meantime.
+// pauseBriefly pauses another node for a fixed time, and checks that it resumes no earlier than that. If a third node
+// is awake, the node that issued the pause may be killed in the meantime.
 func (c *pauseCluster) pauseBriefly(at string) {
 	const d = 400 * time.Millisecond
 	name := c.pick(c.awake())
@@ -185,7 +184,6 @@ func (c *pauseCluster) resume(at string) {
 	}
 }
 
-// end stops another node with "kill-node", SIGKILL or a graceful leave.
 func (c *pauseCluster) end(at string) {
 	name := c.pick(slices.Sorted(maps.Keys(c.nodes)))
 	n := c.nodes[name]
@@ -223,7 +221,7 @@ func (c *pauseCluster) restart(string) {
 	}
 }
 
-// cut isolates a node and waits until it sees no peers.
+// cut isolates a random node and waits until it sees no peers. It does nothing if a node is down.
 func (c *pauseCluster) cut(at string) {
 	if len(c.nodes) == len(pauseNames) {
 		name := c.pick(c.awake())

@@ -24,8 +24,9 @@ var (
 	storyRounds = flag.Int("story-rounds", 0, "the number of random stories under each ledger")
 )
 
-// The story of a random session on simulated nodes, with crashes and link faults, must replay without error. It must
-// also leave each node with the same vehicles, unless it warns that the outcome depends on timing.
+// After a random session with crashes and link faults on simulated nodes, the script that "story" writes must replay
+// without error. The replay must leave each node with the same vehicles as the original, unless the story warns that
+// the outcome depends on timing.
 func TestRandomStories(t *testing.T) {
 	t.Parallel()
 	rounds := 2
@@ -86,7 +87,7 @@ func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
 
 // check plays a random session, replays its story on fresh nodes, and compares the vehicles.
 func (c *crowd) check(t *testing.T, play func(*session.Script, session.Options) error) {
-	// vehiclesAfter plays the session in text, calls more while the nodes are still up, and returns each node's plates.
+	// vehiclesAfter plays text as a session, runs the callback before the nodes shut down, and returns each node's plates.
 	vehiclesAfter := func(text string, more func(context.Context) error) (plates map[string]string, _ error) {
 		script, err := session.Parse("story.park", strings.NewReader(text))
 		if err != nil {

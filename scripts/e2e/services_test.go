@@ -35,7 +35,6 @@ func serve(t *testing.T, dir, name, cluster string) *serviceNode {
 	return n
 }
 
-// run runs commands on the node, and fails the test on error.
 func (n *serviceNode) run(t *testing.T, lines ...string) {
 	t.Helper()
 	if out, err := n.attach(lines...); err != nil {
@@ -62,7 +61,6 @@ func (n *serviceNode) attach(lines ...string) ([]byte, error) {
 
 type prometheus struct{ addr string }
 
-// startPrometheus starts a server that scrapes nodes every two seconds.
 func startPrometheus(t *testing.T, dir string, nodes []*serviceNode) *prometheus {
 	t.Helper()
 	var targets []string
@@ -78,7 +76,6 @@ func startPrometheus(t *testing.T, dir string, nodes []*serviceNode) *prometheus
 	return &prometheus{p.AwaitLog(t, `msg="Listening on" address=(\S+)`)}
 }
 
-// A sample is one value in a query's result.
 type sample struct {
 	labels map[string]string
 	value  float64
@@ -119,7 +116,8 @@ func (p *prometheus) query(t *testing.T, query string) (out []sample) {
 	return out
 }
 
-// eventually polls check until it returns "". That may take several scrapes, since a slow one leaves a gap in the data.
+// eventually polls check until it reports no problem. That may take several scrapes, since a scrape that times out
+// leaves a gap in the data.
 func (p *prometheus) eventually(t *testing.T, check func() (problem string)) {
 	t.Helper()
 	var problem string
@@ -128,7 +126,7 @@ func (p *prometheus) eventually(t *testing.T, check func() (problem string)) {
 	}
 }
 
-// wantAnswers waits until every query returns its expected value in the same pass.
+// wantAnswers waits until all the queries return their expected values in a single round of polling.
 func (p *prometheus) wantAnswers(t *testing.T, what string, expected map[string]float64) {
 	t.Helper()
 	p.eventually(t, func() (wrong string) {

@@ -29,7 +29,6 @@ func playInParallel(t *testing.T) {
 	t.Cleanup(func() { <-playSlots })
 }
 
-// sessionFiles returns the paths of the built-in sessions and of all documentation pages.
 func sessionFiles(t *testing.T) (all []string) {
 	t.Helper()
 	for _, pattern := range []string{"scripts/*.park", "README.md", "docs/*.md", "docs/*/*.md"} {
@@ -42,8 +41,8 @@ func sessionFiles(t *testing.T) (all []string) {
 	return all
 }
 
-// eachFile runs test in a parallel subtest for each of sessionFiles that contains a session. Pages under docs/ need
-// -tags long or -update.
+// eachFile runs test in a parallel subtest for each built-in session, and for each documentation page that contains a
+// session. Pages under docs/ are skipped without -tags long or -update.
 func eachFile(t *testing.T, test func(t *testing.T, path string)) {
 	t.Helper()
 	found := 0
@@ -102,12 +101,12 @@ func (d *demo) wantPass(t *testing.T, path string) {
 
 var oldWordsNote = regexp.MustCompile(`^\S+:\d+: note: .* an earlier version; .*--update.*\n$`)
 
-// steadySessions pass with real processes even on a very busy machine.
+// steadySessions lists the sessions that pass reliably with real processes, even on a very busy machine.
 var steadySessions = []string{"scripts/walkthrough.park", "scripts/crash.park", "scripts/disk.park", "README.md"}
 
-// Every session must pass under the ledger it asks for, or else crdt. By default only steadySessions use real
-// processes, and the rest run in virtual time if they can. With -tags long or -update, all use real processes, and
-// those that don't ask for a ledger also run under Raft.
+// Every session must pass under the ledger it specifies, which defaults to crdt. Normally only steadySessions use real
+// processes, and the rest run in virtual time or are skipped. With -tags long or -update, all use real processes, and
+// sessions that specify no ledger also run under Raft.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	eachFile(t, func(t *testing.T, path string) {
@@ -145,8 +144,8 @@ func TestSessions(t *testing.T) {
 	})
 }
 
-// releases holds the sessions of earlier releases, stripped of prose, in one directory per commit. A directory may omit
-// sessions that an earlier one has.
+// releases holds the sessions that earlier releases shipped, without their prose, in one directory per commit. A
+// session that is already in an earlier release's directory may be omitted.
 const releases = "scripts/e2e/testdata/releases"
 
 // Sessions that users wrote for earlier releases must keep passing. If one fails because an answer was reworded, add a
@@ -218,7 +217,6 @@ var (
 	comment      = regexp.MustCompile(`\s+#.*$`)
 )
 
-// falsified returns the line, altered to expect a wrong answer.
 func (e sessionLine) falsified() string {
 	if fieldPattern.MatchString(e.text) {
 		return fieldPattern.ReplaceAllString(e.text, `$1"falsified"`)
@@ -265,8 +263,8 @@ func readSession(t *testing.T, path string) (all []sessionLine, lines []string) 
 	return all, lines
 }
 
-// falsify writes a copy of a session whose first expected answer is wrong. It returns the copy's path, the text before
-// and after that line, and its number.
+// falsify copies a session and makes its first expected answer wrong. It returns the copy's path, the text before and
+// after the altered line, and that line's number.
 func falsify(t *testing.T, path string) (file, before, after string, line int) {
 	t.Helper()
 	all, lines := readSession(t, path)
@@ -318,8 +316,8 @@ func TestWrongExpectation(t *testing.T) {
 	}
 }
 
-// A step marked "!" is expected to fail, so a typo in it would pass unnoticed. It must produce a note, while a real
-// refusal must not.
+// A step marked "!" is expected to fail, so a typo in it could pass unnoticed. The demo must print a note about such a
+// typo, but not about a valid command that is refused.
 func TestNoteAboutTypingMistake(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, "start larry\n! larry> gaet 1 enter A\n! larry> isolate gray\n! larry> read --stal\n! larry> track_exit A\n"))

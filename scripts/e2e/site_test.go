@@ -23,7 +23,8 @@ import (
 	"parking/repl/lab/exercise"
 )
 
-// maxSiteSize caps a visitor's download, in bytes. It is meant to catch accidents, and leaves room for newer versions of Go.
+// maxSiteSize limits how many bytes a visitor downloads. It only guards against accidental bloat, so it leaves room for
+// newer versions of Go to produce larger binaries.
 const maxSiteSize = 8_000_000
 
 // The website runs a cluster in a browser tab. Its tests are all subtests of this one, so that they share one build.
@@ -34,7 +35,7 @@ func TestSite(t *testing.T) {
 		var size int64
 		err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 			if path == filepath.Join(dir, "licences") {
-				return filepath.SkipDir // no page loads them
+				return filepath.SkipDir // visitors don't download the licences
 			}
 			if err == nil && !info.IsDir() {
 				size += info.Size()
@@ -113,7 +114,8 @@ func buildSite(t testing.TB, flags ...string) (builder, dir string) {
 	return builder, dir
 }
 
-// The site must ship licences for Go and for every module in its WebAssembly program, but keep them out of the offline copy.
+// The site must ship licences for Go and for every module in its WebAssembly program. The service worker must not cache
+// them for offline use.
 func testSiteLicences(t *testing.T, dir string) {
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "parking/cmd/tab")
 	list.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")
@@ -131,15 +133,14 @@ func testSiteLicences(t *testing.T, dir string) {
 	}
 }
 
-// runNodeTests runs a test file from testdata under Node.js, with $SITE set to dir.
 func runNodeTests(t *testing.T, file, dir string) {
 	t.Helper()
 	testkit.RunJavaScript(t, []string{"scripts/e2e/testdata/" + file}, "SITE="+dir)
 }
 
-// serveSite serves dir under /some/where/, like a plain web server. If unpacks is set, it sends the gzipped WebAssembly
-// program with Content-Encoding, as some servers do, so the browser decompresses it. downloads counts requests for the
-// program.
+// serveSite serves dir under /some/where/, like a plain web server. If unpacks is set, it sets Content-Encoding on the
+// gzipped WebAssembly program, as some servers do, which makes the browser decompress it. downloads counts requests for
+// that program.
 func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
 	downloads = new(atomic.Int32)
 	files := http.StripPrefix("/some/where", http.FileServer(http.Dir(dir)))
@@ -195,7 +196,6 @@ func (p *tab) awaitText(selector, text string) {
 	p.await(selector+" says "+text, fmt.Sprintf(`document.querySelector(%q).textContent.includes(%q)`, selector, text))
 }
 
-// stepToMessage clicks "Next message" and waits for virtual time to advance.
 func (p *tab) stepToMessage() {
 	p.t.Helper()
 	before := evaluate[int](p, `parking.stream.state.now`)
@@ -221,15 +221,15 @@ func testSiteInBrowser(t *testing.T, dir string) {
 		document.querySelector('#subject').checkVisibility() &&
 		observer.nodes().every(node => node.vehicles.length === 2 && node.count.startsWith('2 of 6'))`)
 
-	// The page picks a random seed, and clicks land at unpredictable virtual times. Open a paused run with a fixed seed
-	// instead, which is deterministic until Play is clicked.
+	// The page picks a random seed, and clicks land at unpredictable virtual times. To be deterministic, the test
+	// switches to a fixed seed and keeps the simulation paused until it clicks Play.
 	p.click("Pause")
 	evaluate[bool](p, `!parking.stream.open({ seed: 1, setup: {}, inputs: [], until: 1e6 })`)
 	p.awaitRun()
 	p.click("Buttons")
 
-	// The entry goes from larry to gary in two packets, and both have to be lost. "Next message" may stop at a probe
-	// before the second is sent.
+	// The entry is sent from larry to gary twice, and the test has to drop both packets. Keep stepping until the second
+	// is in flight, since "Next message" may stop at a probe first.
 	p.click("Let a vehicle in")
 	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
 	for p.countCopies() == 1 {
@@ -296,7 +296,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	testLessonOnPhone(p.replace(browser, server.URL+"/some/where/lesson-1.html"))
 }
 
-// linkOfAnotherVersion returns the URL fragment for the current run, as if another version of the site had made it.
+// linkOfAnotherVersion returns a URL fragment that shares the current run, but claims to come from another version of
+// the site.
 func (p *tab) linkOfAnotherVersion() string {
 	p.t.Helper()
 	return "#run=" + evaluate[string](p, `(async scenario => {
@@ -319,8 +320,8 @@ func (p *tab) reload() {
 	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => location.reload())`) })
 }
 
-// testWatching replays a shared run from the start. During a second replay, typing a command must take over and discard
-// the rest of the run.
+// testWatching replays a run from a shared link, twice. During the second replay it types a command, which must discard
+// the recorded inputs that haven't played yet.
 func testWatching(p *tab) {
 	p.click("Watch from the start")
 	p.await("the run reaches its last command again", `parking.stream.scenario.until === 0 && !parking.stream.isOpening &&
@@ -384,7 +385,8 @@ func testLessonOnPhone(p *tab) {
 	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = 'start larry\nlarry> parking learn 2')`)
 	p.click("Check my session")
-	p.awaitText("#show pre", `unknown command parking; "help" lists the commands`) // no hint about a shell, as a tab has none
+	// In a terminal, the error would suggest using a shell. A browser tab has none, so the hint must be absent.
+	p.awaitText("#show pre", `unknown command parking; "help" lists the commands`)
 	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = document.querySelector('#exercise details pre').textContent)`)
 	p.click("Check my session")

@@ -12,8 +12,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// freePlayControls lists the controls in free play. A path is a sequence of selectors joined by " then ", and " or "
-// separates alternatives. While a control is hidden, the test presses revealedBy.
+// freePlayControls lists the controls on the free play page. A path holds the CSS selectors to press in order, joined by "
+// then ", with " or " between alternative paths. If a control is hidden, the test presses revealedBy to make it appear.
 var freePlayControls = []struct{ path, revealedBy string }{
 	{"#actions > :nth-child(1)", revealButtons},
 	{"#actions > :nth-child(2)", revealButtons},
@@ -53,8 +53,8 @@ const (
 	revealMessage = "#step or #pause"
 )
 
-// pressScript follows the first available path and returns the labels along it, or "" if there is none. It runs as one
-// task so that no control can vanish halfway. Like replayBy, it forces a frame before the worker can answer.
+// pressScript presses the controls on the first available path and returns their labels, or "" if no path is available. It
+// runs synchronously so that no control can vanish halfway. It ends by forcing a frame, for the reason given at replayBy.
 const pressScript = `((paths, random) => {
 	const pick = all => all[random %% all.length];
 	const press = selector => {
@@ -73,8 +73,8 @@ const pressScript = `((paths, random) => {
 	return isPressed ? labels.join(', then ') : '';
 })(%q, %d)`
 
-// testControls presses every control in free play twice, in random order. The seed determines the order and the
-// cluster's own seed, but not the virtual time at which each press lands.
+// testControls presses every control in free play twice, in random order. The test's seed fixes that order and seeds
+// the simulated cluster, but the virtual time of each press still varies between runs.
 func testControls(t *testing.T, dir string) {
 	seed := testkit.Seed(t)
 	browser := startBrowser(t)
@@ -93,7 +93,7 @@ func testControls(t *testing.T, dir string) {
 					switch {
 					case tries > 30 || control.revealedBy == "":
 						t.Fatalf("the page doesn't offer %s", control.path)
-					case tries%10 == 0: // dead or isolated nodes may never send again, so start over
+					case tries%10 == 0: // dead or isolated nodes may never send a message to click, so start over
 						p.pressControl("#openmenu then #again", 0)
 					default:
 						p.pressControl(control.revealedBy, random+uint32(tries))
@@ -104,8 +104,8 @@ func testControls(t *testing.T, dir string) {
 	}
 }
 
-// pressControl follows one of paths, and reports whether any was available. After a press, it checks that the page
-// still works and closes any open panel.
+// pressControl runs pressScript, and reports whether any of the paths was available. After a press, it checks that the
+// page still works and closes any open panel.
 func (p *tab) pressControl(paths string, random uint32) bool {
 	p.t.Helper()
 	before := evaluate[int](p, `parking.stream.state.now`)

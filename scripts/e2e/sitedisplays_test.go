@@ -57,7 +57,8 @@ func testSiteDisplays(t *testing.T, dir string) {
 	t.Run("announcements", func(t *testing.T) { testAnnouncements(openSite(t, browser, home+"play.html")) })
 }
 
-// checkWindows evaluates problems at each window size, and reports every string it returns as an error.
+// checkWindows evaluates the JavaScript expression problems at each window size, and reports each resulting string as
+// an error.
 func (p *tab) checkWindows(sizes [][2]int64, problems string) {
 	p.t.Helper()
 	for _, size := range sizes {
@@ -83,7 +84,8 @@ func testForcedColours(p *tab) {
 	}
 }
 
-// Progress updates must not rewrite an unchanged live region, or a screen reader would announce it each time.
+// Progress updates must not rewrite the ARIA live region if its text is unchanged, or a screen reader would announce it
+// each time.
 func testAnnouncements(p *tab) {
 	got := evaluate[int](p, `(() => {
 		const changes = new MutationObserver(() => {});

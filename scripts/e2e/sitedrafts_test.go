@@ -42,7 +42,6 @@ func (e draftEditor) open(t *testing.T, browser context.Context, home string) *t
 	return p
 }
 
-// write replaces the editor's text as a student would.
 func (e draftEditor) write(p *tab, text string) {
 	p.t.Helper()
 	evaluate[any](p, fmt.Sprintf(`(editor => {
@@ -74,7 +73,7 @@ func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e dr
 	older.await("the older tab has heard of the change", `heard === 1`)
 	e.want(older, "a change in the newer tab", "an hour of work")
 
-	evaluate[any](older, `performance.now = () => 0`) // stop the clock, so the student seems to keep typing
+	evaluate[any](older, `performance.now = () => 0`) // freeze the clock, so the page thinks the student is still typing
 	e.write(older, "half a sentence")
 	newer.await("the newer tab has heard of the change", `heard === 1`)
 	evaluate[any](newer, fmt.Sprintf(`localStorage[%q] = 'the newest text'`, e.key))
@@ -132,7 +131,8 @@ func testDraftWithFullStorage(t *testing.T, browser context.Context, home string
 	p.wantClean()
 }
 
-// With storage blocked, "Resume the lesson" must keep the draft, which its usual page reload would lose.
+// "Resume the lesson" normally reloads the page. If localStorage is blocked, a reload would lose the student's draft,
+// but the button must still preserve it.
 func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home string) {
 	p := openAddress(t, browser, "the site", "about:blank")
 	p.do(call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
@@ -145,7 +145,7 @@ func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home str
 	exerciseEditor.write(p, "start larry")
 	p.awaitText("#exercise [role=alert]", "can’t save your work")
 	p.click("Check my session")
-	p.awaitText("#practise:not([hidden])", "Change my session") // wait for this button, which shifts the others
+	p.awaitText("#practise:not([hidden])", "Change my session") // this button shifts the others when it appears
 	p.click("Resume the lesson")
 
 	p.await("the lesson is back at its slide", fmt.Sprintf(`!parking.companion.isChecking && parking.show.slide?.shown === %d`, shown))

@@ -41,7 +41,7 @@ var (
 // complaint matches the error that a page shows when it can't start.
 const complaint = `(This page can’t run|This page’s scripts haven’t started|The attack can’t start\s+).*`
 
-// awaitOutcome waits until the page either works or shows an error, which it returns.
+// awaitOutcome waits until the page either works or shows an error. It returns the error's text, or "" if the page works.
 func (p *tab) awaitOutcome(kind pageKind) string {
 	p.t.Helper()
 	said := fmt.Sprintf(`(/%s/.exec(document.body.innerText)?.[0] ?? '')`, complaint)
@@ -55,7 +55,8 @@ func testSiteFailures(t *testing.T, dir string) {
 	t.Run("blocked download", func(t *testing.T) { testBlockedDownload(t, dir) })
 }
 
-// A fileFailure is a way for one request to fail. want matches the resulting error, with NAME standing for the file's name.
+// A fileFailure is a way for a request to fail. want is a regexp for the error that the page then shows, with NAME
+// standing for the file's name.
 type fileFailure struct {
 	name  string
 	fault hostFault
@@ -71,7 +72,6 @@ var fileFailures = []fileFailure{
 	{name: "overloaded once", fault: replyWith(http.StatusServiceUnavailable), once: true, want: `Reload`},
 }
 
-// only returns a fault that affects just the given path.
 func (f fileFailure) only(file string) hostFault {
 	var hasFailed atomic.Bool
 	return func(w http.ResponseWriter, r *http.Request) bool {
@@ -82,8 +82,8 @@ func (f fileFailure) only(file string) hostFault {
 	}
 }
 
-// Whichever file fails to load, the page must report the cause, unless it gets past a one-off failure. Once the server
-// recovers, a reload must fix the page.
+// If a file fails to load, the page must report the cause. If it fails only once, the page may recover by itself
+// instead. Once the server is healthy again, a reload must fix the page.
 func testFailingFiles(t *testing.T, dir string) {
 	seed, browser := testkit.Seed(t), startBrowser(t)
 	for _, kind := range pageKinds {
@@ -124,7 +124,7 @@ func testFailingFile(t *testing.T, browser context.Context, dir string, kind pag
 	host.setFault(failure.only(file))
 	want := strings.Replace(failure.want, "NAME", regexp.QuoteMeta(path.Base(file)), 1)
 	if path.Base(file) == "load.js" {
-		want = `reload the page.*blocks load\.js` // load.js is what diagnoses failures
+		want = `reload the page.*blocks load\.js` // load.js diagnoses failures, so without it the message is generic
 	}
 
 	p := openAddress(t, browser, "the site", host.plain+kind.file)
@@ -195,8 +195,8 @@ func testServerSettings(t *testing.T, dir string) {
 	}
 }
 
-// If the Content Security Policy blocks the download, the page must say so, although to a script that looks just like a
-// dead server.
+// If the Content Security Policy blocks the WebAssembly download, the page must blame the policy, even though the
+// failed fetch looks the same as with a dead server.
 func testBlockedDownload(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(addHeader("", "Content-Security-Policy", "connect-src 'none'"))

@@ -25,7 +25,7 @@ import (
 // WebAssembly program for a year.
 type staticHost struct {
 	dir         string
-	isUploading atomic.Bool // serve only the first half of the program
+	isUploading atomic.Bool // if set, serve only the first half of the program
 }
 
 func (h *staticHost) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -68,7 +68,8 @@ func testSiteOnStaticHost(t *testing.T, dir string) {
 // A first visit to any page must store the site for offline use, downloading the WebAssembly program only once.
 func testOfflineAfterEachPage(t *testing.T, dir string) {
 	browser := startBrowser(t)
-	for _, page := range []string{"index.html", "play.html", "lesson-1.html", "write.html"} { // all lessons use the same scripts
+	// One lesson is enough, since they all load the same scripts.
+	for _, page := range []string{"index.html", "play.html", "lesson-1.html", "write.html"} {
 		t.Run(page, func(t *testing.T) {
 			server, downloads := serveSite(t, dir, false) // a new port, so nothing is cached
 			p := openAddress(t, browser, "the site", server.URL+"/some/where/"+page)
@@ -136,8 +137,8 @@ func (p *tab) awaitOfflineCopy() {
 	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
 }
 
-// The offline copy must stand in for a broken or unresponsive server. It must not hide a 403 or 404, which may be a
-// login page or a deliberate refusal.
+// If the server returns a 5xx error or hangs, pages must load from the offline copy. A 403 or 404 must still be shown,
+// since it may be a login page or a deliberate refusal.
 func testCopyReplacesFailingServer(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	p := openSite(t, startBrowser(t), host.secure+"play.html")
@@ -160,7 +161,7 @@ func testCopyReplacesFailingServer(t *testing.T, dir string) {
 	}
 }
 
-// A reload must replace a corrupt script in the offline copy, which must then work without the server.
+// If a script in the offline copy is corrupt, a reload must repair it, and the site must then work offline.
 func testDamagedScript(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	p := openSite(t, startBrowser(t), host.secure+"play.html")
@@ -211,7 +212,8 @@ func testRewrittenAddresses(t *testing.T, dir string) {
 	p.await(`under Raft, "Play under Raft" keeps the run`, fmt.Sprintf(`parking.stream.scenario.seed === %d`, seed))
 }
 
-// The front page must work under another name, so it can't assume that a URL without a trailing slash is a directory.
+// The front page must work when it is served as /course/welcome. It must not mistake that URL for a directory whose
+// trailing slash was stripped.
 func testRenamedFrontPage(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(func(_ http.ResponseWriter, r *http.Request) bool {

@@ -10,7 +10,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// runsRaft is a JavaScript condition: the page shows a leader, and its menu marks Raft as the current mode.
+// runsRaft is a JavaScript expression that reports whether the page shows a leader and its menu marks Raft as the
+// current mode.
 const runsRaft = `observer.nodes().some(node => node.state.startsWith('leads in term')) &&
 	document.querySelector('#menu [aria-current]').textContent.startsWith('Play under Raft')`
 
@@ -72,7 +73,7 @@ func testFreePlay(t *testing.T, dir string) {
 	p.await("the other ledger is on offer", `document.querySelector('#suggestion a[href="play.html"]').checkVisibility()`)
 }
 
-// chooseSubject selects what the diagram shows, by the name that lessons use. "" means vehicles.
+// chooseSubject selects what the diagram shows, such as "consensus" or "dots". "" selects the vehicles.
 func (p *tab) chooseSubject(name string) {
 	p.t.Helper()
 	evaluate[bool](p, fmt.Sprintf(
@@ -124,8 +125,8 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	}
 }
 
-// While isFullSpeed is set, notes about an election don't replace a fault's headline. A viewer may pause to read that
-// headline, so pausing must leave the flag set, whereas stepping must clear it.
+// While the page's isFullSpeed flag is set, election news doesn't replace a headline about a fault. Pausing must leave
+// the flag set, since the viewer may have paused to read that headline. Stepping to the next message must clear it.
 func testPauseKeepsHeadline(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/play.html?ledger=raft")

@@ -59,7 +59,6 @@ func testReplays(t *testing.T, dir string) {
 	})
 }
 
-// enterVehicle records an entry at larry and waits for it to reach every running node.
 func (p *tab) enterVehicle(plate string) {
 	p.t.Helper()
 	evaluate[any](p, fmt.Sprintf(`(parking.changeSpeed(1), parking.prompt.run('larry', 'track_entry %s 1'))`, plate))
@@ -67,16 +66,18 @@ func (p *tab) enterVehicle(plate string) {
 		node.vehicles().some(vehicle => vehicle.plate === %q))`, plate))
 }
 
-// replayBy clicks a button that replaces the run, and waits for the new run. It forces a frame while the history is empty,
-// because a fast worker could otherwise report the first events before the browser draws one.
+// replayBy clicks a button that restarts or rewinds the simulation, and waits until it is ready. It forces a frame
+// right after the click, so that drawing an empty history is tested even if the worker delivers new events before the
+// browser's next frame.
 func (p *tab) replayBy(button string) {
 	p.t.Helper()
 	evaluate[bool](p, `(`+button+`.click(), parking.fit.advance(16), true)`)
 	p.awaitRun()
 }
 
-// wantDiagram checks the pixels of the canvas: each node's line must be drawn from the node's start to the right edge.
-// Marks and labels may cover up to half of a line, and the dotted line of a node that is down has far less ink.
+// wantDiagram checks the canvas pixels to see that each node's line is drawn from the node's start to the right edge.
+// Only half of the pixels have to be coloured, since marks and labels cover some. While a node is down its line is
+// dotted, so 5% is enough.
 func (p *tab) wantDiagram(after string) {
 	p.t.Helper()
 	evaluate[bool](p, `new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)).then(() => true)`)

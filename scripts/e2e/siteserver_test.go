@@ -12,18 +12,19 @@ import (
 )
 
 // A classHost serves the site under /course/, like a teacher's web server. Tests can deploy another build with publish,
-// or make it misbehave with setFault.
+// or make the server misbehave with setFault.
 type classHost struct {
-	secure string // the site's URL on loopback, where it gets a service worker
-	plain  string // its URL on plainHost, where it doesn't
+	secure string // the site's URL on 127.0.0.1, where browsers allow service workers
+	plain  string // the site's URL on plainHost, where they don't
 
 	mu        sync.Mutex
 	dir       string
 	fault     hostFault
-	requested []string // paths
+	requested []string
 }
 
-// A hostFault intercepts each request. It returns true if it has handled it, or false to let the host serve the file.
+// A hostFault intercepts a request. It returns true if it has dealt with the request, or false to let the host serve
+// the file.
 type hostFault func(http.ResponseWriter, *http.Request) bool
 
 func startClassHost(t *testing.T, dir string) *classHost {
@@ -61,7 +62,6 @@ func (h *classHost) setFault(fault hostFault) {
 	h.fault = fault
 }
 
-// requests returns the paths requested so far, sorted and deduplicated.
 func (h *classHost) requests() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,7 +85,6 @@ func staySilent(_ http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// addHeader returns a fault that sets a response header for paths ending in suffix.
 func addHeader(suffix, name, value string) hostFault {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		if strings.HasSuffix(r.URL.Path, suffix) {

@@ -9,7 +9,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// Free play must open with only its two vehicles in view, and the label of a message in flight must not overlap any other.
+// When free play opens, the diagram must show the entries of its two initial vehicles and no other setup changes. Under
+// Raft, the label of a vote in flight must not overlap any other label.
 func testReadablePicture(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)
@@ -38,7 +39,8 @@ func testReadablePicture(t *testing.T, dir string) {
 	})(document.querySelector('.message[title$="a vote"] span'))`)
 }
 
-// In lesson 10, harry starts last but has the top row. The overview below the diagram must use the same order.
+// In lesson 10, harry starts last but is the diagram's top row. The overview below the diagram must order its rows the
+// same way.
 func testOverviewOrder(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-10.html")
@@ -50,7 +52,6 @@ func testOverviewOrder(t *testing.T, dir string) {
 	})(parking.overview)`)
 }
 
-// stepUntil clicks "Next message" until a message with the given description is in flight.
 func (p *tab) stepUntil(what string) {
 	p.t.Helper()
 	for !evaluate[bool](p, `parking.stream.state.messages.some(m => m.what === '`+what+`')`) {
@@ -58,8 +59,8 @@ func (p *tab) stepUntil(what string) {
 	}
 }
 
-// Typing a slide's command must play the slide and be recorded as a click on Next, so that "Resume the lesson" doesn't
-// discard it.
+// Typing the command that a slide is about to run must count as clicking Next. If it were recorded as the student's own
+// command, "Resume the lesson" would discard it.
 func testTypedStep(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-10.html")

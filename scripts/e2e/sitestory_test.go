@@ -51,7 +51,6 @@ func testStoryInReadme(t *testing.T, dir string) {
 	}
 }
 
-// emulateStoryTheme sets the preferred colour scheme and turns on reduced motion.
 func (p *tab) emulateStoryTheme(theme string) {
 	p.t.Helper()
 	p.do(call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
@@ -80,7 +79,7 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p := openAddress(t, browser, "the site", address)
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.wantStep("Three computers share one parking lot.", 4)
-	p.click("Let the taxi in") // takes effect once the program arrives
+	p.click("Let the taxi in") // the click takes effect once the WebAssembly program has loaded
 	release()
 	p.wantStep("larry lets the taxi in", 4)
 	p.awaitText("#commands", "larry> gate 1 enter TAXIok")
@@ -126,14 +125,16 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p.wantClean()
 
 	for _, path := range []string{"/", "/index.html"} {
-		old := openAddress(t, browser, "the site", address+"/version.js") // start elsewhere: Navigate would wait on the redirecting page
+		// Open another URL first and navigate by script, since chromedp.Navigate would keep waiting for a page that
+		// redirects.
+		old := openAddress(t, browser, "the site", address+"/version.js")
 		evaluate[bool](old, fmt.Sprintf(`!void setTimeout(() => location.assign(%q))`, path+"#run=abc"))
 		old.await("a link to a run leads to free play", `location.pathname + location.hash === '/play.html#run=abc'`)
 	}
 }
 
-// wantStep waits for the story step with this title. It checks the number of cars and controls, and that everything
-// fits on screen.
+// wantStep waits for the story step with this title. It then checks the number of cars, that there are at most six
+// controls, and that everything fits on screen.
 func (p *tab) wantStep(title string, cars int) {
 	p.t.Helper()
 	p.awaitText("h1", title)

@@ -79,8 +79,8 @@ func testSiteTranslation(t *testing.T, dir string) {
 	})
 }
 
-// translate runs translateScript, and fails the test if it touched anything that students have to type or find in the
-// picture.
+// translate runs translateScript, and fails the test if any translated text matches verbatimText. Students have to type
+// such text, or find it in the picture.
 func (p *tab) translate() {
 	p.t.Helper()
 	for _, text := range evaluate[[]string](p, translateScript) {

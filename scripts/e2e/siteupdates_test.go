@@ -42,7 +42,6 @@ func buildUpdatedSite(t *testing.T) (dir string) {
 	return dir
 }
 
-// writeCode waits for write.html's editor and types text into it.
 func (p *tab) writeCode(text string) {
 	p.t.Helper()
 	p.await("the editor has the starter code", `document.querySelector('#code').value`)
@@ -80,7 +79,8 @@ func testReloadBringsUpdate(t *testing.T, dir, updated string) {
 	}
 }
 
-// If the site is updated while the program downloads, the page must end up on the new build and start only one worker.
+// If the site is updated while the WebAssembly program is downloading, the page must end up on the new build and start
+// only one worker.
 func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	host := startClassHost(t, dir)
 	var workers atomic.Int32
@@ -104,14 +104,15 @@ func testUpdateWhileLoading(t *testing.T, dir, updated string) {
 	}
 }
 
-// Midway through an upload, the pages may still be the old build's. The new service worker must not cache them as its own.
+// Midway through an upload, the server may have the new service worker but the old HTML pages. The worker must not
+// cache those pages as part of the new build.
 func testVisitDuringUpload(t *testing.T, dir, updated string) {
 	host, oldPages := startClassHost(t, updated), startClassHost(t, dir)
 	host.setFault(func(w http.ResponseWriter, r *http.Request) bool {
 		if !strings.HasSuffix(r.URL.Path, ".html") {
 			return false
 		}
-		w.Header().Set("Cache-Control", "no-store") // the two builds' files may have the same mtime
+		w.Header().Set("Cache-Control", "no-store") // avoid a 304, as both builds may have the same mtime
 		oldPages.ServeHTTP(w, r)
 		return true
 	})

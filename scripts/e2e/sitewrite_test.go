@@ -26,7 +26,7 @@ func testSiteWrite(t *testing.T, dir string) {
 	})
 }
 
-// attack submits code, and checks that the result has the given outcome, contains words and is on screen.
+// attack submits code and clicks "Attack". The result must have the given outcome, contain the given words, and be on screen.
 func (p *tab) attack(code, outcome, words string) {
 	p.t.Helper()
 	evaluate[bool](p, `(code => !void (code.focus(), code.select()))(document.querySelector('#code'))`)
@@ -41,7 +41,6 @@ func (p *tab) attack(code, outcome, words string) {
 		(box => box.top >= 0 && box.bottom <= innerHeight)(document.querySelector('#result h2').getBoundingClientRect())`)
 }
 
-// awaitLots waits for the page to show these states under the lots, and this many cars.
 func (p *tab) awaitLots(states string, cars int) {
 	p.t.Helper()
 	p.await(fmt.Sprintf("the lots show %s and %d cars", states, cars), fmt.Sprintf(`document.querySelectorAll('.car').length === %d &&
@@ -49,7 +48,7 @@ func (p *tab) awaitLots(states string, cars int) {
 }
 
 func testWritingOnPhone(t *testing.T, dir string) {
-	address, _ := serveSiteSlowly(t, dir) // never released: this page mustn't need the program
+	address, _ := serveSiteSlowly(t, dir) // never released, as this page must work without the WebAssembly program
 	p := openAddress(t, startBrowser(t), "the site", address+"/write.html#list")
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.awaitText("#goal", "the plates in the lot")
@@ -75,7 +74,7 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.checkStoryAccessibility()
 
 	// A long counterexample must fit on screen, with its list of steps scrolled to the current one.
-	p.emulateStoryTheme("light") // reduced motion skips to the last step
+	p.emulateStoryTheme("light") // also turns on reduced motion, so the page skips to the last step
 	p.attack(strings.Replace(answer, "new Set([...mine.removed, ...theirs.removed])", "mine.removed, ...theirs.removed", 1),
 		"broken", "Your merge is not idempotent")
 	p.await("the last step is current, and visible in a short list", `(list => {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The linker must be able to drop unused methods. Looking methods up by reflection, as templates do, prevents that and
-// makes the binary a sixth larger.
+// The linker must be able to drop unused methods. It can't if any code looks methods up by reflection, as text/template
+// does, and the binary then grows by a sixth.
 func TestProgramLacksUnusedMethods(t *testing.T) {
 	program, err := os.ReadFile(parking)
 	if err != nil {

@@ -22,12 +22,13 @@ import (
 	"parking/scripts"
 )
 
-// In a terminal, Enter must skip the pause that a session leaves for reading. The introductory session must end by
-// suggesting what to do next.
+// A session in a terminal pauses to let the user read, and Enter must skip that pause. The introductory session must
+// also end by suggesting what to do next.
 func TestReaderSkipsPause(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), show.FirstSession+scripts.Ext)
-	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n" // its reading pause outlasts await's timeout
+	// The text is so long that await would time out unless the pause is skipped.
+	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +44,7 @@ func TestReaderSkipsPause(t *testing.T) {
 
 func TestStepWaitsForEnter(t *testing.T) {
 	t.Parallel()
-	const text = "start larry\nlarry> status\nlarry> spaces\nlarry> await members 1\n" // "await" needs no Enter
+	const text = "start larry\nlarry> status\nlarry> spaces\nlarry> await members 1\n" // the "await" step doesn't wait for Enter
 	for name, c := range map[string]struct {
 		input  string
 		code   int
@@ -98,10 +99,10 @@ func TestStepsAtATerminal(t *testing.T) {
 	}
 	t.Parallel()
 	for name, c := range map[string]struct {
-		keys     []string // one entry per step
+		keys     []string // what to type at each step
 		code     int
 		want     string
-		leftDirs int // temporary directories left behind
+		leftDirs int
 	}{
 		"a clicker":    {[]string{"\x1b[6~", " "}, 0, "start larry\nlarry> spaces\n100 spaces: 0 taken", 0},
 		"to the end":   {[]string{"\n", "\n"}, 0, "start larry\nlarry> spaces\n100 spaces: 0 taken, 100 free\ntest: 2 steps, 0 checks, ", 0},
@@ -168,8 +169,8 @@ func awaitState(t *testing.T, tty *os.File, want *term.State) {
 	})
 }
 
-// startInTerminal starts a demo on its own pty. await consumes output up to and including text, and fails the test if
-// that takes more than 30 seconds.
+// startInTerminal starts a demo on its own pty. The returned await function consumes output up to and including text,
+// and fails the test if that takes more than 30 seconds.
 func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer, await func(text string)) {
 	t.Helper()
 	d = newDemo(t, args...)

@@ -40,7 +40,7 @@ func play(t *testing.T, name, text string) (story string) {
 	return answer.String()
 }
 
-// The session that "story" writes must itself pass, and must use the original's ledger.
+// The script that "story" writes must pass when played, and must use the same ledger as the original session.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	for _, start := range []string{"move", "partition", "partition --ledger raft", "pause", "restart"} {
@@ -57,8 +57,8 @@ func TestStories(t *testing.T) {
 	}
 }
 
-// A story must reproduce kept faults, even if a node restarts during one, or both ends of the link are dead when it is
-// healed.
+// A story must reproduce faults injected with --keep, even if a node restarts while one is active, or a link is healed
+// while both of its nodes are dead.
 func TestStoryOfKeptFaults(t *testing.T) {
 	t.Parallel()
 	story := play(t, "kept.park", `start ann ben cay

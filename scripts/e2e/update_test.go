@@ -22,8 +22,8 @@ const updateData = "scripts/e2e/testdata/update/"
 // comment.
 var typedLine = regexp.MustCompile(`(?m)^((?:! )?\w+> (.*?))(?:  +# (.*))?$`)
 
-// commands.park must exercise every command, so add new ones to it. If TestUpdatedSessionsPlay then fails, describe the
-// parts of the answer that vary in repl/lab/session/varying.go.
+// commands.park must exercise every command, so add any new command to it. If TestUpdatedSessionsPlay then fails, edit
+// repl/lab/session/varying.go to say which parts of the command's answer vary between runs.
 func TestUpdateTriesEachCommand(t *testing.T) {
 	t.Parallel()
 	var tried []string
@@ -41,7 +41,6 @@ func TestUpdateTriesEachCommand(t *testing.T) {
 	}
 }
 
-// commandNames returns the commands that "help" lists.
 func commandNames(t *testing.T) (names []string) {
 	t.Helper()
 	var help bytes.Buffer
@@ -97,7 +96,8 @@ func TestUpdatedSessionsPlay(t *testing.T) {
 	}
 }
 
-// wantFacts checks that each command's trailing comment in session appears among its expectations in updated.
+// wantFacts checks that --update kept the important parts of each answer. In session, a command's trailing comment
+// gives text that must appear among that command's expectations in updated.
 func wantFacts(t *testing.T, session, updated, ledger string) {
 	t.Helper()
 	expectations := typedLine.Split(updated, -1)[1:]

@@ -29,9 +29,9 @@ import (
 // lastRelease is the commit of 0.7.0.
 const lastRelease = "cb9c2a26"
 
-// A rolling upgrade from the last release must not lose a confirmed entry or a kept fault. Three nodes restart in turn
-// on their data directories, under load. Each mixed-version cluster must keep working, and recover from a partition
-// between the versions.
+// A rolling upgrade from the last release must not lose a confirmed entry or a fault injected with --keep. Three nodes
+// are upgraded one at a time under load, keeping their data directories. While the versions are mixed, the cluster must
+// keep working, and recover from a partition between old and new nodes.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old := buildRelease(t, lastRelease)
@@ -75,7 +75,7 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Run("newcomer", func(t *testing.T) { testNewcomerAtRelease(t, old) })
 }
 
-// A node that joins the last release's nodes without --sname must get a free name on its first try.
+// A new node that joins a cluster running the last release, without --sname, must pick an unused name on its first try.
 func testNewcomerAtRelease(t *testing.T, old string) {
 	command := func(program, dir string, args ...string) *exec.Cmd {
 		c := exec.Command(program, args...)
@@ -98,7 +98,6 @@ func testNewcomerAtRelease(t *testing.T, old string) {
 	}
 }
 
-// buildRelease builds parking at commit and returns the binary's path.
 func buildRelease(t *testing.T, commit string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -188,7 +187,6 @@ func (u *upgrade) enter(name, command string) (plate string, err error) {
 	return plate, err
 }
 
-// awaitEntry retries entries at a node until one succeeds.
 func (u *upgrade) awaitEntry(name string) {
 	u.t.Helper()
 	testkit.Await(u.t, name+" accepts an entry", func() bool {
@@ -217,7 +215,6 @@ func (u *upgrade) duringEntries(f func()) {
 	u.settle()
 }
 
-// settle waits until all nodes see each other, accept entries, and agree.
 func (u *upgrade) settle() {
 	for _, name := range upgradeNames {
 		u.must(name, "await members 3 1m")
@@ -229,8 +226,8 @@ func (u *upgrade) settle() {
 	u.must("larry", "await converged 1m")
 }
 
-// wantTeamwork checks that gate calls and, under crdt, pushes work between every pair of nodes. Elsewhere in the test,
-// a fault could excuse a failed call, and a pull could mask a lost push.
+// wantTeamwork checks that every node can use every other node's gates and, under crdt, gossip entries to it. The rest of the
+// test wouldn't notice if either were broken, since it tolerates failed calls and anti-entropy makes up for lost gossip.
 func (u *upgrade) wantTeamwork() {
 	u.must("gary", "rebalance")
 	for _, name := range upgradeNames {
@@ -246,7 +243,7 @@ func (u *upgrade) wantTeamwork() {
 		if u.ledger == node.RaftLedger {
 			continue
 		}
-		// A pull may deliver the entry before gossip does, so keep trying new ones.
+		// Anti-entropy may deliver an entry before gossip does, so retry with new entries until gossip wins.
 		testkit.Await(u.t, "gossip brings an entry of "+name+" to both other nodes", func() bool {
 			plate, err := u.enter(name, "track_entry PLATE 1")
 			u.check(err)
@@ -258,7 +255,7 @@ func (u *upgrade) wantTeamwork() {
 	}
 }
 
-// wantLot checks each node's lot against the answers that users got, and that its verdict is "kept".
+// wantLot checks that each node holds every confirmed vehicle and no refused one, and that its verdict is "kept".
 func (u *upgrade) wantLot() {
 	for _, name := range upgradeNames {
 		isInside := make(map[string]bool)
