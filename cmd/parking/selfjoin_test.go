@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// A script that accidentally listens on its --join address must not mistake itself for that node. Here it happens
-// because larry reuses its previous port; on a network, a script takes the default port, 7946, if that is free.
+// A script that happens to listen on its own --join address must not mistake itself for the node it meant to join. Here
+// that happens because larry reuses its previous port. On a real network, it happens because a script takes the default
+// port, 7946, if it is free.
 func TestScriptDoesNotJoinItself(t *testing.T) {
 	h := newHost(t)
 	own, other := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
@@ -28,7 +29,7 @@ func TestScriptDoesNotJoinItself(t *testing.T) {
 	h.run("--sname", "larry", "--join", own, "--join", other, "-c", "await members 2")
 }
 
-// A script must report that its --join node is down, or nothing would show that its output may be stale.
+// A script must warn that its --join node is down. Otherwise the user couldn't tell that the output may be stale.
 func TestScriptReportsMissingJoinNode(t *testing.T) {
 	const note = "note: the --join node is down"
 	h := newHost(t)
@@ -58,8 +59,8 @@ func TestScriptReportsMissingJoinNode(t *testing.T) {
 	check("beside a neighbour", 1, "--join", own)
 }
 
-// A backup script's --data is only as fresh as its last run, so it must not overwrite the backup while the --join node
-// is down.
+// A script must not overwrite an existing backup while the --join node is down, because the script's own --data is only
+// as fresh as its last run.
 func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	h := newHost(t)
 	own := "127.0.0.1:" + freePort(t)
@@ -78,8 +79,8 @@ func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	}
 }
 
-// If its --join node is down, a script may fall back on another local node. That node can be stale, say after
-// restarting from an old directory, so "save" must not drop vehicles from an existing backup.
+// If its --join node is down, a script may join another local node instead. That node can be stale, say after
+// restarting from an old directory, so "save" must refuse to overwrite a backup if vehicles would be lost.
 func TestScriptBesideNeighbourKeepsSavedVehicles(t *testing.T) {
 	h := newHost(t)
 	own := "127.0.0.1:" + freePort(t)

@@ -13,7 +13,7 @@ import (
 	"parking/repl/console"
 )
 
-// A signal must set the exit code only if it arrives before the prompt has finished.
+// A signal must set the exit code only if it arrives before a normal shutdown has begun.
 func TestFirstReasonSetsExitCode(t *testing.T) {
 	ended := func(order func(s *console.Signals, interrupt func())) error {
 		ctx, s := catchSignals(t.Context())
@@ -34,7 +34,8 @@ func TestFirstReasonSetsExitCode(t *testing.T) {
 	}
 }
 
-// During cleanup, a second signal must cancel the Hurry context without changing the exit code that the first one set.
+// A second signal must cut the cleanup short by cancelling Signals.Hurry, but the first signal must still determine the
+// exit code.
 func TestSecondSignalHurriesCleanup(t *testing.T) {
 	err := withCleanup(t.Context(), func(ctx context.Context, s *console.Signals) error {
 		if err := syscall.Kill(syscall.Getpid(), syscall.SIGINT); err != nil {

@@ -28,7 +28,7 @@ func TestTypoWithPipedOutput(t *testing.T) {
 	}
 }
 
-// A broken output pipe must stop attach, but not a node, which holds the lot.
+// A broken stdout pipe must make "parking attach" exit. A node must keep running, because it holds the lot.
 func TestClosedOutputPipe(t *testing.T) {
 	const pipeline = `{ parking "$@"; echo $? >~/code; } | { exec <&-; echo pipe closed; }; code=$(cat ~/code)`
 	script := strings.Replace(windowScript, `parking "$@"; code=$?`, pipeline, 1)

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// "parking story" must warn only if a replay depends on timing, as when a vehicle enters at both ends of a slow link.
-// The warning must point to the "# Timing" comment.
+// "parking story" must warn only if replaying the story depends on timing, as when the same vehicle enters at both ends
+// of a slow link. The warning must give the line number of the story's "# Timing" comment.
 func TestStoryWarnsOfTiming(t *testing.T) {
 	h := newHost(t)
 	h.serve("larry").awaitReady()

@@ -87,7 +87,7 @@ func tmuxCommands(t *testing.T, w *window) []string {
 				words = append(words, same.Replace(word))
 			}
 		}
-		if words[0] != "list-commands" { // every script's end marker
+		if words[0] != "list-commands" { // Lab.Script appends this command as an end marker
 			t.Errorf("a script ends with %q", words)
 		}
 	}
@@ -102,7 +102,7 @@ func sortVariables(words []string) {
 	}
 }
 
-// windowSetup holds the commands that prepare the lab's window, on any server.
+// windowSetup holds the commands that prepare the lab's window, whether or not the lab starts its own tmux server.
 var windowSetup = []string{
 	"< kill-pane -a -t %9",
 	"< set-option -w -t @7 remain-on-exit off",

@@ -10,7 +10,6 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// start runs a node in a new window and waits for its prompt.
 func (h *testHost) start(name string, flags ...string) *window {
 	h.t.Helper()
 	w := h.open(60, append([]string{"--sname", name}, flags...)...)
@@ -18,7 +17,6 @@ func (h *testHost) start(name string, flags ...string) *window {
 	return w
 }
 
-// expectAnswer types line and waits for output matching pattern.
 func (w *window) expectAnswer(line, pattern string) {
 	w.t.Helper()
 	w.send(line + "\r")
@@ -80,7 +78,7 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	gary.expectAnswer("isolate larry", "^ok ")
 	larry.send("kill-node\r")
 	larry.expectExit(137)
-	h.start("larry") // the new larry has no peers, but gary still lists it
+	h.start("larry") // restarts without peers, but is still in gary's member list
 	gary.expectAnswer("larry> status", "^ node +larry$")
 	if story := h.run("story"); !strings.Contains(story, "start larry") {
 		t.Errorf("the story of one lot is %q", story)
@@ -92,11 +90,11 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 
 	gary.expectAnswer("larry> kill-node", "^ok ")
 	testkit.Await(t, "larry's exit", func() bool { return len(discover.Peek(filepath.Join(h.dir, "run"))) == 2 })
-	h.start("larry", "--ledger", "raft") // reuses the dead larry's address, which gary still lists
+	h.start("larry", "--ledger", "raft") // a different lot, at the address that gary still has for larry
 	gary.expectAnswer("larry> status", "^error: the larry on this computer is not a member of this lot; ")
 }
 
-// Without a node name, a sub-command must refuse to guess if more than one lot could answer.
+// If no node is named, "parking ui" and "parking story" must fail rather than choose between several lots.
 func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	h := newHost(t)
 	h.start("larry", "--cookie", "first", "--ui", "127.0.0.1:0")
@@ -109,7 +107,7 @@ func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	h.expectFailure("several lots are running on this machine; .* ui NAME$", "ui")
 }
 
-// attach must explain how to reach a demo's node, and its advice must work.
+// A demo's nodes have their own runtime directory. "parking attach" must explain how to reach them, and the advice must work.
 func TestAttachFindsDemo(t *testing.T) {
 	h := newHost(t)
 	h.env = append(h.env, "PARKING_RUNTIME_DIR=", "XDG_RUNTIME_DIR="+h.dir, "TMPDIR="+h.dir)

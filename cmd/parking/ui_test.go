@@ -30,7 +30,6 @@ type visitor struct {
 	key  string
 }
 
-// visit opens the URL that "parking ui" prints for the named node.
 func (h *testHost) visit(name string) *visitor {
 	h.t.Helper()
 	return openPage(h.t, strings.TrimSpace(h.run("ui", name)))
@@ -63,7 +62,8 @@ func (v *visitor) get(path string) (body string) {
 	return string(b)
 }
 
-// follow reads the event stream until it closes. It calls begun after the first line, and again on return.
+// follow reads the event stream until it closes. It calls begun after the first line, and also on return so that an
+// early failure doesn't leave the caller waiting.
 func (v *visitor) follow(begun func()) {
 	defer begun()
 	r, err := v.http.Get(v.base + "/events")
@@ -80,13 +80,12 @@ func (v *visitor) follow(begun func()) {
 	_, _ = io.Copy(io.Discard, stream)
 }
 
-// exec submits line to node through the page.
 func (v *visitor) exec(node, line string) (answer string, ok bool) {
 	v.t.Helper()
 	body, _ := json.Marshal(map[string]string{"node": node, "line": line})
 	r, err := v.http.Post(v.base+"/command", "application/json", strings.NewReader(string(body)))
 	if err != nil && strings.Contains(line, "kill-node ") {
-		return err.Error(), false // the line may have killed the node serving the page
+		return err.Error(), false // the command may have killed the node serving the page
 	}
 	if err != nil {
 		v.t.Fatal(err)
@@ -102,8 +101,8 @@ func (v *visitor) exec(node, line string) (answer string, ok bool) {
 	return reply.Answer, reply.OK
 }
 
-// A service's live page must honour --no-faults. Its key must stay out of the log, and the metrics port must not serve
-// the page.
+// Under "parking serve", the live page must honour --no-faults. The page's key must stay out of the log, and the
+// metrics port must not serve the page.
 func TestPageOfService(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--ui", "127.0.0.1:0", "--no-faults", "--log-level", "debug").awaitReady()
@@ -123,7 +122,7 @@ func TestPageOfService(t *testing.T) {
 			t.Errorf("%s with --no-faults: %s", line, answer)
 		}
 	}
-	// The page may be on a projector, so it must not reveal the key.
+	// The page may be on a projector, so typing "ui" there must not reveal the key.
 	if answer, ok := browser.exec("larry", "ui"); ok || strings.Contains(answer, browser.key) || !strings.Contains(answer, "terminal") {
 		t.Errorf("ui: %s", answer)
 	}
@@ -148,8 +147,8 @@ func TestPageOnAllAddresses(t *testing.T) {
 	}
 }
 
-// runAtDesktop runs parking in a terminal with DISPLAY set and a fake browser. It returns the URL that parking prints
-// and the browser's arguments. The terminal isn't a controlling one, so parking's exit can't kill the browser.
+// runAtDesktop runs parking in a terminal with DISPLAY set and a fake browser. It returns the URL that parking prints and the
+// browser's arguments. The terminal isn't parking's controlling terminal, so the browser gets no SIGHUP when parking exits.
 func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	h.t.Helper()
 	master, terminal, err := pty.Open()
@@ -176,8 +175,8 @@ func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	return found[1], found[2]
 }
 
-// The browser must get a single-use URL instead of the page's key. Any user could read the key from the browser's
-// command line, and a snap-confined browser couldn't read it from a file.
+// The browser must be launched with a single-use URL, not the page's key, because any user can read its command line.
+// Passing the key in a file wouldn't work for a snap-confined browser.
 func TestBrowserGetsTicket(t *testing.T) {
 	for _, args := range [][]string{{"ui", "larry"}, {"demo", "partition", "--ui"}} {
 		t.Run(args[0], func(t *testing.T) {
@@ -191,7 +190,7 @@ func TestBrowserGetsTicket(t *testing.T) {
 			if !isAddress || strings.Contains(opened, key) {
 				t.Fatalf("parking prints %s, and the browser gets %s", printed, opened)
 			}
-			jar, _ := cookiejar.New(nil) // cannot fail
+			jar, _ := cookiejar.New(nil)
 			browser := &visitor{t: t, http: &http.Client{Jar: jar}, base: base}
 			browser.get(query)
 			browser.get("/info")
@@ -207,7 +206,7 @@ func TestBrowserGetsTicket(t *testing.T) {
 	}
 }
 
-// Open pages must not keep a node from leaving.
+// A node must be able to shut down while browsers are streaming its events.
 func TestNodeLeavesWithOpenPages(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()
@@ -232,7 +231,7 @@ func TestPageOutlivesItsNode(t *testing.T) {
 	}
 	browser := h.visit("larry")
 	var info struct{ Node, Session string }
-	read := func() { // uses the original key; clears info.Node if nothing is listening
+	read := func() { // refreshes info, or clears info.Node if nothing is listening
 		r, err := browser.http.Get(browser.base + "/info")
 		if err != nil {
 			info.Node = ""

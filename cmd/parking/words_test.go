@@ -12,8 +12,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Errors must quote the user's input verbatim. The inputs are package names, which code that tidies errors could
-// mistake for parking's own prefixes. Each error is compared with the one for a harmless word.
+// Errors must quote the user's input verbatim. The inputs are package names, because code that strips prefixes such as
+// "node: " from errors could strip those too. Each error must match the one for a nonsense word.
 func TestErrorsKeepTheUsersWords(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -79,7 +79,7 @@ func TestErrorsKeepTheUsersWords(t *testing.T) {
 			}
 			for _, name := range slices.Compact(slices.Clone(names)) {
 				if _, err := os.Stat("../../scripts/" + name + ".park"); err == nil && form == "WORD" {
-					continue // a built-in session, so there would be no error
+					continue // the name is a built-in session, so the command would succeed
 				}
 				if got, want := fail(strings.Replace(form, "WORD", name, 1)), strings.ReplaceAll(model, harmless, name); got != want {
 					t.Errorf("%q prints\n%swant\n%s", c.args, got, want)

@@ -3,7 +3,8 @@ package main
 import "testing"
 
 func TestMergeDataSegments(t *testing.T) {
-	const before, after = "\x00asm\x01\x00\x00\x00" + "\x05\x03\x01\x00\x01", "\x00\x02\x01x" // memory and custom sections
+	// before is a Wasm header and a memory section. after is a custom section.
+	const before, after = "\x00asm\x01\x00\x00\x00" + "\x05\x03\x01\x00\x01", "\x00\x02\x01x"
 	const split = "\x0b\x0e\x02" + "\x00\x41\x05\x0b\x01c" + "\x00\x41\x01\x0b\x02ab"
 	const merged = "\x0b\x0c\x01" + "\x00\x41\x00\x0b\x06\x00ab\x00\x00c"
 	if got, err := mergeDataSegments([]byte(before + split + after)); err != nil || string(got) != before+merged+after {

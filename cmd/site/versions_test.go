@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// newSite assembles the site around a fake program, after appending a comment to each of the changed files.
+// newSite builds the site with a fake Wasm program. It first edits each file in changed by appending a comment.
 func newSite(t *testing.T, changed ...string) site {
 	t.Helper()
 	s, err := assemble([]byte("// Go's support code"))
@@ -31,7 +31,7 @@ func (s site) constant(name string) string {
 func TestEveryReferenceHasTheBuild(t *testing.T) {
 	s := newSite(t)
 	quoted := regexp.MustCompile("['\"`(]([\\w./-]+\\.(?:js|css))(\\?v=\\w+)?['\"`)]")
-	comment := regexp.MustCompile(`(?s)/\*.*?\*/`) // JSDoc types import files, too
+	comment := regexp.MustCompile(`(?s)/\*.*?\*/`) // stripped below, since JSDoc types can also import files
 	want := "?v=" + s.constant("BUILD")
 
 	found := 0
