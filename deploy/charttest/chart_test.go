@@ -35,7 +35,6 @@ import (
 
 const chartDir = "../chart"
 
-// A release holds the inputs for rendering the chart.
 type release struct {
 	name    string
 	values  map[string]any
@@ -99,7 +98,6 @@ func (r release) objects(t *testing.T) []runtime.Object {
 
 var strict = serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
 
-// documents splits a YAML stream into its non-empty documents.
 func documents(t *testing.T, text string) [][]byte {
 	t.Helper()
 	var docs [][]byte
@@ -117,7 +115,6 @@ func documents(t *testing.T, text string) [][]byte {
 	}
 }
 
-// onlyObject returns the object of type T, and fails the test unless there is exactly one.
 func onlyObject[T runtime.Object](t *testing.T, objects []runtime.Object) T {
 	t.Helper()
 	found := objectsOf[T](objects)
@@ -176,7 +173,6 @@ func TestLint(t *testing.T) {
 	}
 }
 
-// CHANGELOG.md must mention the chart's appVersion.
 func TestVersion(t *testing.T) {
 	c, err := loader.Load(chartDir)
 	if err != nil {

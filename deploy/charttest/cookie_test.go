@@ -81,7 +81,6 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	}
 }
 
-// apply creates or replaces objects, as helm and kubectl do.
 func (c *fakeAPI) apply(objects ...runtime.Object) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,7 +133,6 @@ const ownSecret = "lot-parking-cookie"
 
 func TestCookie(t *testing.T) {
 	api, config := newFakeAPI(t)
-	// install renders and applies the chart, and returns the pods' cookie.
 	install := func(upgrade bool, text string) string {
 		t.Helper()
 		api.apply(release{"lot", values(t, text), upgrade, config}.objects(t)...)
@@ -193,8 +191,8 @@ func TestCookie(t *testing.T) {
 	}
 }
 
-// A rollback reapplies an old release's objects, which would restore an old cookie. The Secret must therefore be
-// created once, by a hook.
+// The Secret must be created once, by a hook. If it were an ordinary object of the release, a rollback would restore an
+// old cookie.
 func TestRollbackKeepsCookie(t *testing.T) {
 	texts, err := release{name: "lot"}.render()
 	if err != nil {
@@ -333,7 +331,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// The upgrade notes must tell the user what is left to do by hand, and warn if pods weren't ready.
+// The upgrade notes must list the commands that the user still has to run, and warn if some pods weren't ready.
 func TestNotesOfUpgrade(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)

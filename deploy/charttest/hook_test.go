@@ -7,8 +7,8 @@ import (
 	"helm.sh/helm/v4/pkg/release/v1/util"
 )
 
-// The test pod must outlive its run: before Helm 4.0.5, "helm test --logs" applies the delete policies before it reads
-// the log.
+// The "helm test" pod must not be deleted when it finishes. Before Helm 4.0.5, "helm test --logs" would delete it
+// before reading its log.
 func TestTestPodKeepsItsLog(t *testing.T) {
 	texts, err := release{name: "lot"}.render()
 	if err != nil {

@@ -42,7 +42,7 @@ func (n *nameserver) setPods(pods ...netip.Addr) {
 	n.pods = slices.Clone(pods)
 }
 
-// unknownNames returns the names queried other than the Service's.
+// unknownNames returns every name that was looked up, except the Service's own.
 func (n *nameserver) unknownNames() (names []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

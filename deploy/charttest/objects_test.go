@@ -62,7 +62,8 @@ func TestObjectsAreNamedAndLabelled(t *testing.T) {
 	})
 }
 
-// The chart's pod selectors must all match the nodes' pods, but only the NetworkPolicy's may match the "helm test" pod.
+// Every pod selector in the chart must match the nodes' pods. Only the NetworkPolicy's selectors may also match the
+// "helm test" pod.
 func TestSelectors(t *testing.T) {
 	eachFile(t, func(t *testing.T, _ map[string]any, objects []runtime.Object) {
 		set := onlyObject[*apps.StatefulSet](t, objects)
@@ -158,7 +159,6 @@ func TestPorts(t *testing.T) {
 	})
 }
 
-// portIn returns section.port from values, or preset if it is unset.
 func portIn(values map[string]any, section string, preset int) int {
 	if m, ok := values[section].(map[string]any); ok {
 		if p, ok := m["port"].(float64); ok {
@@ -335,7 +335,7 @@ func TestGoMemLimit(t *testing.T) {
 	checkSame(t, "from extraEnv", memLimits(release{name: "lot", values: own}.objects(t)), []string{"100MiB"})
 }
 
-// memLimits returns every GOMEMLIMIT in the nodes' environment, so that duplicates show.
+// memLimits returns every GOMEMLIMIT in the nodes' environment, so that a test can detect duplicates.
 func memLimits(objects []runtime.Object) (limits []string) {
 	for _, e := range objectsOf[*apps.StatefulSet](objects)[0].Spec.Template.Spec.Containers[0].Env {
 		if e.Name == "GOMEMLIMIT" {

@@ -24,15 +24,15 @@ import (
 	k8s "k8s.io/apimachinery/pkg/runtime"
 )
 
-// kubelet runs pods as local processes, with no isolation beyond a loopback address each. A process gets the command,
-// environment and files in its pod spec, and also the user ID if the test runs as root.
+// kubelet runs pods as local processes, isolated only by having their own loopback addresses. Each process gets the
+// command, environment and files from its pod spec. If the test runs as root, the process also runs as the spec's user.
 type kubelet struct {
 	files map[string]map[string][]byte // keyed by "config NAME" or "secret NAME", then file name
 	names *nameserver
 	// claims is the directory for persistent volumes, which outlive their pods.
 	claims string
-	// sharedNetwork binds each pod's metrics port to the pod's own address, so that several can run at once. Otherwise
-	// it listens on all addresses, as in Kubernetes.
+	// If sharedNetwork is set, each pod serves metrics on its own address only, so that pods can run side by side.
+	// Otherwise a pod listens on all addresses, as in Kubernetes.
 	sharedNetwork bool
 }
 
@@ -144,8 +144,8 @@ func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.R
 	return strings.NewReplacer(moved...)
 }
 
-// mountClaim replaces dir with a symlink to volume, creating the volume if necessary. When the test runs as root, the
-// pod can write to it only through its group.
+// mountClaim replaces dir with a symlink to volume, creating the volume if necessary. When the test runs as root, root
+// owns the volume, so the pod needs group permissions to write to it.
 func mountClaim(t *testing.T, volume, dir string, group int64) {
 	t.Helper()
 	err := errors.Join(os.MkdirAll(volume, 0o770), os.Chmod(volume, 0o770), os.Remove(dir), os.Symlink(volume, dir))
@@ -175,7 +175,7 @@ func writeFiles(t *testing.T, dir string, files map[string][]byte, mode os.FileM
 	if err := errors.Join(err, os.Chmod(dir, 0o555)); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) }) // so that cleanup can delete it
+	t.Cleanup(func() { _ = os.Chmod(dir, 0o755) }) // so that the directory can be deleted
 }
 
 // envValue resolves e for the given pod, including downward API fields.
@@ -203,7 +203,6 @@ func (p *pod) port(name string) int {
 	return 0
 }
 
-// address returns the pod's host:port for a named port.
 func (p *pod) address(port string) string {
 	return net.JoinHostPort(p.ip.String(), strconv.Itoa(p.port(port)))
 }
@@ -321,7 +320,7 @@ func TestPods(t *testing.T) {
 	rotateCookie(t, k, pods, objects, launch)
 	launch(2, addrs[2])
 	pods[2].await(c.ReadinessProbe)
-	pods[2].exec("await members 3 30s") // it can join only if it has the new cookie
+	pods[2].exec("await members 3 30s") // pod 2 can rejoin only with the new cookie
 
 	for _, p := range pods {
 		if !p.probe(c.LivenessProbe) {
@@ -355,7 +354,7 @@ func runHelmTest(t *testing.T, k *kubelet, objects []k8s.Object) {
 }
 
 // rotateCookie follows docs/containers.md: add the new cookie to the Secret, tell a node to rotate, then replace the
-// old cookie. A pod that starts before the last step must fail with a clear error. It leaves pods[2] stopped.
+// old cookie. A pod that starts before the last step must fail with a clear error. On return, pods[2] is stopped.
 func rotateCookie(t *testing.T, k *kubelet, pods []*pod, objects []k8s.Object, launch func(int, netip.Addr)) {
 	t.Helper()
 	files, next := k.files["secret "+onlyObject[*core.Secret](t, objects).Name], []byte("sesame-sesame")
@@ -402,8 +401,8 @@ func rotateCookie(t *testing.T, k *kubelet, pods []*pod, objects []k8s.Object, l
 	files["cookie"] = next
 }
 
-// freePorts reserves two ports for this test by listening on the one just below them. They lie between the main
-// module's test ports and the ephemeral range.
+// freePorts returns two free ports. It listens on the port just below them, which tells concurrent tests that the pair
+// is taken. The ports lie above the main module's test ports and below the ephemeral range.
 func freePorts(t *testing.T) [2]int {
 	t.Helper()
 	isFree := func(port int) bool {

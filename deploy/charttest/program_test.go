@@ -18,7 +18,6 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// buildProgram builds parking on first use, and returns its path.
 func buildProgram(t *testing.T) string {
 	t.Helper()
 	path, err := built()
@@ -84,8 +83,8 @@ func settingsOf(t *testing.T, file string, env ...string) (map[string]setting, e
 	return settings, nil
 }
 
-// The program must accept every setting in the ConfigMap, and recognize every variable in the pods. The live page must
-// be enabled only by livePage, and only on loopback.
+// parking must accept every setting in the ConfigMap, and recognize the pods' environment variables. The live page must
+// be enabled only if livePage is set, and must listen only on loopback.
 func TestProgramAcceptsSettings(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		text := onlyObject[*core.ConfigMap](t, objects).Data["parking.yaml"]

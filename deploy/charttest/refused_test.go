@@ -41,7 +41,8 @@ func TestInvalidValues(t *testing.T) {
 		{`resources: {limits: {memory: half a gig}}`, "/resources/limits/memory': 'half a gig' does not match pattern"},
 		{`resources: {limits: {memory: 268435456}}`, "/resources/limits/memory': got number, want string"},
 		{`resources: {limits: {gpu: "1"}}`, "additional properties 'gpu' not allowed"},
-		{`affinity: {podAntiAffinity: [""]}`, "/affinity/podAntiAffinity': got array, want null or object"}, // how --set parses {}
+		// Helm's --set parses {} as [""].
+		{`affinity: {podAntiAffinity: [""]}`, "/affinity/podAntiAffinity': got array, want null or object"},
 		{`affinity: {podAffinity: [""]}`, "/affinity/podAffinity': got array, want null or object"},
 		{`affinity: {nodeAffinity: [""]}`, "/affinity/nodeAffinity': got array, want null or object"},
 		{`runAsUser: 0`, "/runAsUser': minimum: got 0, want 1"},
@@ -97,7 +98,7 @@ func TestNullValues(t *testing.T) {
 	}
 }
 
-// "helm upgrade --reuse-values" keeps the old chart's values, so the chart must render without those added since.
+// "helm upgrade --reuse-values" keeps the old chart's values, so the chart must render even if newer values are missing.
 func TestValuesOfEarlierChart(t *testing.T) {
 	r := release{name: "lot", values: values(t, "{ledger: null, livePage: null, persistence: null}")}
 	if _, err := r.render(); err != nil {
@@ -117,7 +118,6 @@ func TestValidValues(t *testing.T) {
 	}
 }
 
-// expectError checks that rendering r fails with an error containing says.
 func expectError(t *testing.T, r release, says string) {
 	t.Helper()
 	_, err := r.render()

@@ -34,8 +34,8 @@ const (
 	defaultSpread = `{topologySpreadConstraints: [` + byHostname + `], affinity: {` + preferOtherZones + `}}`
 )
 
-// The zone constraint must become an anti-affinity only if the user has neither changed the constraints nor set a
-// podAntiAffinity.
+// On a cluster without zones, the default zone constraint would disable the hostname constraint, so the chart replaces it
+// with an anti-affinity. It must do so only if the user has neither changed the constraints nor set a podAntiAffinity.
 func TestSpread(t *testing.T) {
 	for _, test := range []struct {
 		name   string

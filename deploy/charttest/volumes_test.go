@@ -40,7 +40,7 @@ func TestVolumeClaims(t *testing.T) {
 	}
 }
 
-// Without volumes, the disruption budget must keep at least one copy of the lot running.
+// Without volumes, the lot exists only in memory, so the disruption budget must keep at least one node running.
 func TestBudgetKeepsLot(t *testing.T) {
 	for text, want := range map[string]string{
 		`replicas: 1`: "0",
@@ -79,8 +79,8 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 	}
 }
 
-// If a reinstall over a Raft lot's volumes omits the ledger, no pod becomes ready, so an upgrade must be allowed to
-// correct it. Once a pod is ready, the change must be refused, with advice that preserves the lot.
+// If a user reinstalls over a Raft lot's volumes but forgets "ledger: raft", no pod becomes ready, so an upgrade must be
+// allowed to correct the ledger. Once a pod is ready, the change must be refused, with advice that preserves the lot.
 func TestCorrectionOfLedger(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", values: values(t, `persistence: {enabled: true}`), cluster: config}.objects(t)...)
@@ -119,7 +119,7 @@ func TestNotesOfScalingDown(t *testing.T) {
 	}
 }
 
-// The notes must warn about claims left by an earlier installation, but not about those that the running pods use.
+// The notes must warn about volume claims left by an earlier installation, but not about those that the running pods use.
 func TestNotesOfEarlierClaims(t *testing.T) {
 	const says = "WARNING: the pods will reuse volume claims from an earlier installation: data-lot-parking-0.\n"
 	api, config := newFakeAPI(t)
@@ -149,8 +149,8 @@ func TestNotesOfEarlierClaims(t *testing.T) {
 	expect("when the size of the volumes changes", true, false)
 }
 
-// After a running release gains volumes as described in docs/containers.md, its lot must survive two pods crashing, all
-// pods stopping, and the loss of a volume. Every restarted pod gets a new address.
+// Volumes are added to a running release, as docs/containers.md describes. The lot must then survive two pods crashing,
+// all pods stopping, and the loss of a volume. Every restarted pod gets a new address.
 func TestPodsWithVolumes(t *testing.T) {
 	needAddress(t, "127.0.0.2")
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -189,7 +189,7 @@ func testPodsWithVolumes(t *testing.T, ledger string) {
 			_ = pods[i].cmd.Process.Signal(signal)
 		}
 		for _, i := range numbers {
-			_ = pods[i].stop(syscall.Signal(0)) // signal 0, so this only waits
+			_ = pods[i].stop(syscall.Signal(0)) // signal 0 does nothing, so this only waits for the exit
 		}
 		launch(numbers...)
 		for _, p := range pods {
