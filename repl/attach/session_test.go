@@ -24,7 +24,6 @@ import (
 	"parking/repl/attach/wire"
 )
 
-// A scriptedSession delegates Exec and Watch to functions supplied by the test.
 type scriptedSession struct {
 	exec  func(ctx context.Context, opt repl.Options, out, remarks io.Writer) error
 	watch func(ctx context.Context, opt repl.Options, show func(string)) error
@@ -59,8 +58,8 @@ func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	return dial(t, path), stop
 }
 
-// Every field of repl.Options must reach the node through Watch, and all but Events through Exec. Oversized numbers
-// must be clamped.
+// Watch must pass every field of repl.Options to the node, and Exec must pass all except Events. An oversized Width or
+// Ack must be clamped.
 func TestEachOptionReachesNode(t *testing.T) {
 	var got repl.Options
 	s := &scriptedSession{
@@ -89,7 +88,8 @@ func TestEachOptionReachesNode(t *testing.T) {
 		if (got.Document != nil) != (opt.Document != nil) || (document.String() == "a document") != (opt.Document != nil) {
 			t.Errorf("%s: the document is %q", what, &document)
 		}
-		got.Document, want.Document, got.Events = nil, nil, want.Events // Exec doesn't send Events
+		// Ignore Document, which was checked above, and Events, which Exec doesn't send.
+		got.Document, want.Document, got.Events = nil, nil, want.Events
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the command gets the options %+v, want %+v", what, got, want)
 		}
@@ -145,8 +145,8 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// If the client can't write any one of its three outputs, Exec must return that error and the node must cancel the
-// command. The client must remain usable.
+// If the client fails to write the output, the remarks or the document, Exec must return that error and the node must
+// cancel the command. The client must remain usable.
 func TestTerminalCannotWrite(t *testing.T) {
 	ended := make(chan error, 1)
 	s := &scriptedSession{exec: func(ctx context.Context, opt repl.Options, out, remarks io.Writer) error {
@@ -213,8 +213,8 @@ func TestCommandsWhileNodeLeaves(t *testing.T) {
 	}
 }
 
-// However the node ends an event stream, the client's error must match ErrGone. It must also match ErrLeaving, unless
-// the stream failed.
+// Whenever the node ends an event stream, the client's error must match ErrGone. Unless the stream ended with an
+// unexpected error, it must also match ErrLeaving.
 func TestErrorsOfEvents(t *testing.T) {
 	var result error
 	s := &scriptedSession{watch: func(context.Context, repl.Options, func(string)) error { return result }}

@@ -91,8 +91,8 @@ func TestRenewAfterTheFileWasRemoved(t *testing.T) {
 		t.Errorf("the old connection brings %d bytes, %v", n, err)
 	}
 
-	// A node renames its socket when the cookie changes. The listener must keep accepting, and remove the renamed file
-	// on Close.
+	// A node renames its socket file when the cookie changes. The listener must keep accepting connections, and Close
+	// must remove the renamed file.
 	moved := filepath.Join(filepath.Dir(path), "moved.sock")
 	if err := os.Rename(path, moved); err != nil {
 		t.Fatal(err)

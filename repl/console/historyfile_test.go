@@ -95,8 +95,7 @@ func TestHistoryEncodings(t *testing.T) {
 	}
 }
 
-// The prompt must not rewrite a history file that is too long, read-only or not a regular file. The error must say how
-// to fix it.
+// The prompt must not rewrite a history file that is too long, read-only or not a regular file. The error must give a remedy.
 func TestUnusableHistories(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -118,7 +117,7 @@ func TestUnusableHistories(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, want)
 		}
 	}
-	for _, name := range []string{"long", "read-only"} { // the latest line must still load
+	for _, name := range []string{"long", "read-only"} { // reading these must still return the latest line
 		h := &historyFile{path: at(name)}
 		if past, _ := loadHistory(h); !strings.HasSuffix(strings.Join(past.Lines(), "\n"), "gates") {
 			t.Errorf("%s: the latest line is missing among %d", name, len(past.Lines()))

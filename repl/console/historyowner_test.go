@@ -10,7 +10,8 @@ import (
 	"parking/repl/settings"
 )
 
-// sudo may preserve HOME, so the history file and directories that root creates there must belong to the user.
+// sudo may leave HOME pointing at the user's directory. The history file and directories that root creates there must
+// belong to that user.
 func TestHistoryUnderSudo(t *testing.T) {
 	const user = 4321
 	home := t.TempDir()

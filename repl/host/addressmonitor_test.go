@@ -29,7 +29,7 @@ type movingHost struct {
 	log     bytes.Buffer
 	notices []string
 	stop    context.CancelFunc
-	ended   chan error // receives run's result
+	ended   chan error
 }
 
 // newMovingHost starts the monitor. newAddr returns the address that the node would get after a restart.
@@ -62,11 +62,11 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 	return q
 }
 
-// getsOtherAddress is the newAddr of a node that isn't bound to a specific address.
+// getsOtherAddress is a newAddr for a node without a fixed --bind address, so a restart gives it the host's new one.
 func getsOtherAddress(*movingHost) netip.Addr { return netip.MustParseAddr("10.9.9.9") }
 
-// If a restart wouldn't give it a better address, a service that loses its address must keep running, but report that
-// it isn't ready. It must log the loss and the recovery once each.
+// A service that loses its address must keep running if a restart wouldn't get it a usable one. It must report that it
+// isn't ready, and log the loss and the recovery once each.
 func TestLostAddress(t *testing.T) {
 	for name, newAddr := range map[string]func(*movingHost) netip.Addr{
 		"a given address":  func(q *movingHost) netip.Addr { return q.ip },
@@ -118,8 +118,8 @@ func TestServiceEndsIfItsAddressChanges(t *testing.T) {
 	})
 }
 
-// An interactive node must keep running when it loses its address, since exiting could lose the lot. It must explain
-// how to switch once the host has a new address, and report when the old one returns.
+// An interactive node must keep running when it loses its address, since exiting could lose the lot. Once the host has
+// a new address, the node must tell the user how to switch to it. It must also report when the old address returns.
 func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	const advice = "start this node again as before but with --sname larry"
 	for _, c := range []struct {
@@ -170,8 +170,8 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	}
 }
 
-// "load" can resurrect vehicles that have left, so a node must suggest it only if a restart could lose vehicles, and
-// then with a caveat.
+// "load" can resurrect vehicles that have left. The advice after a lost address must therefore suggest it only if a
+// restart could lose vehicles, and then with a caveat.
 func TestAdviceAfterLostAddress(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Idle connections must not lock out probes, or displace a slow request in flight.
+// Idle connections that fill the server's limit must not block health probes, or cause a slow request to be dropped.
 func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 	for _, c := range []struct{ name, request string }{
 		{"clients after one request", "GET /livez HTTP/1.1\r\nHost: larry\r\n\r\n"},
@@ -78,8 +78,8 @@ func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 				}
 			}
 			close(goOn)
-			// The half-request case is exempt: if the server counted those connections as busy, it would evict the
-			// oldest request, which is /long.
+			// /long may fail in the half-request case. If net/http reports those connections as active, the server has
+			// no idle one to evict and closes the oldest request instead.
 			if err := <-long; err != nil && c.request != "GET /livez HT" {
 				t.Error(err)
 			}
@@ -87,7 +87,6 @@ func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 	}
 }
 
-// A closingConn records whether it was closed.
 type closingConn struct {
 	net.Conn
 	isClosed bool

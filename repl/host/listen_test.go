@@ -11,7 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// bindAsOnMacOS mimics macOS, where SO_REUSEADDR allows a bind alongside another program's wildcard listener.
+// bindAsOnMacOS is like canBind, but mimics macOS, where SO_REUSEADDR lets a bind succeed even if another program
+// listens on the wildcard address.
 func bindAsOnMacOS(at netip.AddrPort, reuseAddr int) bool { return reuseAddr == 1 || canBind(at, 0) }
 
 // listenAndLoopback returns a listener on a free port, and the same port on 127.0.0.1.

@@ -8,14 +8,15 @@ import (
 	"testing"
 )
 
-// systemd-tmpfiles skips locked directories, so the history directory must stay locked until the last node releases it.
+// The history directory must stay locked until the last node releases it, because the lock keeps systemd-tmpfiles from
+// deleting its files.
 func TestLockSharedStopsCleaners(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "history")
 	first, err := lockShared(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := lockShared(dir) // a second node
+	second, err := lockShared(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,12 +21,14 @@ func TestLogBufferNeverBlocks(t *testing.T) {
 		if _, err := io.WriteString(l, "line\n"); err != nil {
 			t.Fatal(err)
 		}
-		if i == 0 { // otherwise a slot could free up after the first drop
+		// Let the writer goroutine take its first line now. If it did so later, it could free a slot after lines had
+		// been dropped.
+		if i == 0 {
 			testkit.Await(t, "the goroutine to take the first line", func() bool { return len(l.lines) == 0 })
 		}
 	}
 	buf := make([]byte, 64)
-	for range 2 { // two reads guarantee room for another line
+	for range 2 { // by the second read, the buffer has room for "last"
 		if n, err := out.Read(buf); err != nil || string(buf[:n]) != "line\n" {
 			t.Fatal(string(buf[:n]), err)
 		}

@@ -18,7 +18,8 @@ import (
 	"parking/repl/settings"
 )
 
-// Stored lots for unnamedSettings.
+// Lots that a node may find in --data. A foreign lot belongs to another cluster. A fallback lot was created after an
+// earlier start skipped another lot.
 var (
 	larrysLot      = storedLot{name: "larry", cluster: "ours"}
 	garysLot       = storedLot{name: "gary", cluster: "ours"}
@@ -28,8 +29,8 @@ var (
 	harrysFallback = storedLot{name: "harry", cluster: "ours", isFallback: true}
 )
 
-// RunUnderFreeName must move on to the next name if one is taken or its lot is unusable, but never replace a damaged
-// lot with an empty one.
+// RunUnderFreeName must try the next name if a name is taken or its stored lot can't be opened. It must never start an
+// empty lot in place of a damaged one.
 func TestFreeNameRetries(t *testing.T) {
 	errOther := errors.New("something else")
 	errLot := refusedLotError{errors.New("bad lot")}
@@ -38,7 +39,7 @@ func TestFreeNameRetries(t *testing.T) {
 		lots    []storedLot
 		flags   []string
 		results []error  // returned by the attempts in turn; any further attempt succeeds
-		want    []string // attempts and notes, in order; * marks an attempt with HasSkippedLot
+		want    []string // the names tried and notes printed, in order; * means HasSkippedLot was set
 		wantErr error
 	}{
 		"the name is free": {
@@ -169,7 +170,7 @@ func TestFreeNameWithUnreachableJoin(t *testing.T) {
 func TestFreeNameTriesAgainAfterWaiting(t *testing.T) {
 	t.Parallel()
 	s := unnamedSettings(t, nil, "--join", reservedAt(t, "127.0.0.1"))
-	dropJoin := func(string) { s.Join = nil } // lets the second attempt through
+	dropJoin := func(string) { s.Join = nil } // called for the retry note, so the second attempt needs no --join node
 	errRan := errors.New("the node ran")
 	err := RunUnderFreeName(t.Context(), s, dropJoin, func(func(string)) error { return errRan })
 	if !errors.Is(err, errRan) || s.Join != nil || s.Name != "larry" {

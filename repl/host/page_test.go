@@ -67,8 +67,8 @@ func TestPageAnswersWhenItEnds(t *testing.T) {
 	}
 }
 
-// A page on a wildcard address must print a URL that other machines can reach, but point its one-time links (tickets)
-// at loopback.
+// A page that listens on a wildcard address must have a URL that other machines can reach, but its single-use links
+// (tickets) must point to loopback.
 func TestPageAddress(t *testing.T) {
 	for _, c := range []struct{ at, printed, local string }{
 		{"0.0.0.0:4000", "10.0.0.5:4000", "127.0.0.1"},
@@ -85,7 +85,6 @@ func TestPageAddress(t *testing.T) {
 	}
 }
 
-// An addrListener is a stub that implements only Addr.
 type addrListener struct {
 	net.Listener
 	addr net.Addr

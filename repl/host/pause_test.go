@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A process's start time must be stable while it runs, and empty once it has exited, even as a zombie.
+// startTime must return the same value while a process runs, and "" once it has exited, even if it is still a zombie.
 func TestStartTime(t *testing.T) {
 	own, _ := startTime(os.Getpid())
 	if again, isKnown := startTime(os.Getpid()); own == "" || again != own || !isKnown {

@@ -70,8 +70,8 @@ func TestAttachWaitsForNode(t *testing.T) {
 	}
 }
 
-// Even if the reason keeps changing, attach must print it at most once every five seconds. It must stop waiting when
-// the user gives up or the node exits.
+// While attach waits for a node to become ready, it must print the reason at most once every five seconds, even if the
+// reason keeps changing. It must stop waiting when the user gives up or the node exits.
 func TestAttachLimitsRemarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -92,7 +92,6 @@ func TestAttachLimitsRemarks(t *testing.T) {
 	})
 }
 
-// unreadyNode never becomes ready, and counts calls to WaitsFor.
 type unreadyNode struct{ calls int }
 
 func (u *unreadyNode) WaitsFor(context.Context) (string, error) {
@@ -113,7 +112,6 @@ func TestAttachPollsAtSteadyPace(t *testing.T) {
 	})
 }
 
-// pausedNode is a fake node that never responds.
 type pausedNode struct{}
 
 func (pausedNode) WaitsFor(ctx context.Context) (string, error) {

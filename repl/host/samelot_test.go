@@ -39,7 +39,7 @@ func TestSharesCookie(t *testing.T) {
 	}
 }
 
-// During a rotation, a node's record in the runtime directory must list both cookies' fingerprints.
+// During a cookie rotation, a node's record in the runtime directory must list both cookies' fingerprints.
 func TestEntryDuringRotation(t *testing.T) {
 	const old, next = "0123456789abcdef", "fedcba9876543210"
 	dir, id := testkit.ShortDir(t), discover.ID{Name: "larry", Cluster: "parking", Fingerprint: old}
@@ -54,8 +54,8 @@ func TestEntryDuringRotation(t *testing.T) {
 	}
 }
 
-// A service started without XDG_RUNTIME_DIR uses the default directory. A user who has the variable set must be told
-// how to reach it, rather than be connected silently.
+// A node started without XDG_RUNTIME_DIR registers in the default runtime directory. If the user has that variable set,
+// FindNode must not silently use the node, but explain how to reach it.
 func TestNodeInDefaultDirectory(t *testing.T) {
 	dir, err := discover.RuntimeDir("", "")
 	testkit.Needs(t, "the default runtime directory", err)

@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Under strace, /proc shows the same state for a paused process as for a thread that the tracer is holding. isStopped
-// must tell them apart.
+// Under strace, /proc shows "tracing stop" both when the process is paused and when the tracer is merely holding one
+// thread. isStopped must tell the two apart.
 func TestPauseUnderTracer(t *testing.T) {
 	if os.Getenv("TEST_TRACED") != "" {
 		fmt.Fprintf(os.Stderr, "process %d runs\n", os.Getpid())
@@ -39,7 +39,7 @@ func TestPauseUnderTracer(t *testing.T) {
 		pid, tracer := startTraced(t)
 		tracer.Signal(syscall.SIGSTOP)
 		testkit.Await(t, "the tracer stops", func() bool { stopped, _ := isStopped(tracer.Pid); return stopped })
-		syscall.Tgkill(pid, pid, syscall.SIGURG) // blocks the thread until the stopped tracer handles it
+		syscall.Tgkill(pid, pid, syscall.SIGURG) // the thread blocks on this signal, because its tracer is stopped
 		testkit.Await(t, "the thread waits", func() bool {
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 			return strings.Contains(string(status), "tracing stop")

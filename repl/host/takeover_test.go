@@ -24,7 +24,6 @@ import (
 	"parking/repl/settings"
 )
 
-// A pageCluster is a stub cluster whose hub has no nodes.
 type pageCluster struct {
 	page.Cluster
 	hub *watch.Hub
@@ -121,8 +120,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// When a node exits, another must take over its page with the same port and key, and so on as each stand-in exits. The
-// original node must get both back when it restarts.
+// When a node exits, another must take over its live page with the same port and key. If that stand-in exits too, a
+// third must take over. The original node must get the port and key back when it restarts.
 func TestPageMovesOn(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, endLarry := k.start("larry", "parking")
@@ -135,7 +134,8 @@ func TestPageMovesOn(t *testing.T) {
 	var ended wait.Signal
 	stops := make(map[string]func())
 	for _, name := range []string{"gary", "harry"} {
-		// A record is stale unless it was touched after a running node started, so start these first.
+		// Start these nodes before larry exits. A page record counts as stale unless some running node started before
+		// its last update.
 		other, end := k.start(name, "parking")
 		stopOther := k.run(func(ctx context.Context) { other.takeOver(ctx, &ended) })
 		stops[name] = func() { stopOther(); end() }
@@ -167,7 +167,8 @@ func TestPageMovesOn(t *testing.T) {
 	_ = l.Close()
 }
 
-// A browser admitted by a ticket must keep its access after a takeover, and reusing the ticket must still revoke that access.
+// A browser that got in with a single-use ticket must keep its access when another node takes over the page. Using the
+// ticket a second time must still revoke that access.
 func TestTicketsMoveWithPage(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -179,7 +180,7 @@ func TestTicketsMoveWithPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	jar, _ := cookiejar.New(nil) // cannot fail
+	jar, _ := cookiejar.New(nil)
 	status := func(address string) int {
 		answer, err := (&http.Client{Jar: jar}).Get(address)
 		if err != nil {
@@ -202,8 +203,8 @@ func TestTicketsMoveWithPage(t *testing.T) {
 	}
 }
 
-// standIn serves a page on ip as if k had taken it over, and returns once a starting node could find its record. ended
-// is closed when the stand-in gives up the port.
+// standIn serves a page on ip as if k had taken it over. It returns once the page's record is visible to other nodes.
+// ended is closed when k gives up the port.
 func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ended <-chan struct{}) {
 	t.Helper()
 	l, err := net.Listen("tcp", reservedAt(t, ip))
@@ -211,12 +212,13 @@ func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ende
 	p, done := k.newServer(l, "KEY"), make(chan struct{})
 	p.MarkUsed()
 	t.run(func(ctx context.Context) { _ = k.serve(ctx, p, true); close(done) })
-	// File timestamps are coarse, so a new record can look older than its node, and hence stale.
+	// Touch the record. File timestamps are coarse, so it could otherwise seem to predate its node and be deleted as stale.
 	testkit.Await(t, "the stand-in has written a record", func() bool { return os.Chtimes(k.path(portOf(p)), time.Now(), time.Now()) == nil })
 	return portOf(p), done
 }
 
-// A restarted node must reclaim its port and key however its address is spelt, even if it switches to or from a wildcard.
+// A restarted node must reclaim its page's port and key from the stand-in, even if its address is spelt differently or
+// changes to or from a wildcard.
 func TestNodeReturnsWithAnySpelling(t *testing.T) {
 	for _, c := range []struct{ before, after string }{
 		{"0.0.0.0", "0.0.0.0"}, {"0.0.0.0", "::"}, {"::", "0.0.0.0"}, {"0.0.0.0", "127.0.0.1"}, {"127.0.0.1", "0.0.0.0"},
@@ -240,7 +242,8 @@ func TestNodeReturnsWithAnySpelling(t *testing.T) {
 	}
 }
 
-// A node that restarts before any takeover must still recover its key, and remove the record for its previous address.
+// A node that restarts before its page is taken over must still recover the page's key, and remove the record for its
+// previous address.
 func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -264,7 +267,8 @@ func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	}
 }
 
-// A node that restarts immediately must reclaim its port, even from a stand-in that hasn't written its record yet.
+// A node that restarts immediately must reclaim its page's port, even if another node has just bound it and not yet
+// updated the page's record.
 func TestNodeReturnsDuringTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -288,7 +292,8 @@ func TestNodeReturnsDuringTakeover(t *testing.T) {
 	_ = l.Close()
 }
 
-// A stand-in must keep its page if the new node can't bind its own address anyway, or doesn't conflict with the stand-in's.
+// A node that took over a page must keep it if a starting node wants the same port on an address that doesn't conflict,
+// or that can't be bound anyway.
 func TestStandInStays(t *testing.T) {
 	for _, c := range []struct{ standIn, node string }{{"0.0.0.0", "192.0.2.77"}, {"::1", "127.0.0.1"}} {
 		t.Run(c.standIn, func(t *testing.T) {
@@ -327,8 +332,8 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 	}
 }
 
-// A node must ignore another cluster's page records, and keep a record whose port is held by another program. Once a
-// whole cluster has stopped, the next node to start must delete its leftover records.
+// A node must ignore another cluster's page records, and must not delete a record just because another program holds
+// its port. Once a whole cluster has stopped, the next node to start must delete the cluster's leftover records.
 func TestOtherRecords(t *testing.T) {
 	k := newKeeperTest(t)
 	old, endOld := k.start("old", "parking")
@@ -360,8 +365,8 @@ func TestOtherRecords(t *testing.T) {
 	}
 }
 
-// A page must have a failover record only once a browser has opened it, or unused pages would be taken over. A stand-in
-// with no browser must release the port.
+// A page must get a failover record only once a browser has opened it, so that unused pages aren't taken over. A node
+// that took over a page must release the port if no browser has it open.
 func TestUnusedPagesEnd(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")

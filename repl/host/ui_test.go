@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// By default, a page must find a free port however many are taken. A port that the user chose must not be swapped for
-// another.
+// If the default port is in use, ListenUI must find a free one, even after maxPortAttempts ports are taken. If a port
+// that the user chose is in use, it must fail.
 func TestListenUIFindsFreePort(t *testing.T) {
 	first, err := ListenUI(netip.MustParseAddrPort("127.0.0.1:0"), false)
 	if err != nil {
