@@ -34,7 +34,6 @@ func inSession(t *testing.T, count int, test func(*testing.T, *session)) {
 	})
 }
 
-// evidence collects the evidence for a verdict, and fails the test on error.
 func (n *node) evidence() (e verdict.Evidence) {
 	n.session.t.Helper()
 	if err := n.collect(n.session.t.Context(), &e); err != nil {
@@ -43,7 +42,7 @@ func (n *node) evidence() (e verdict.Evidence) {
 	return e
 }
 
-// Whichever node collects the evidence, it must include every node's full state and history.
+// The evidence for a verdict must include every node's full state and history, whichever node collects it.
 func TestEvidenceHasStatesOfAllNodes(t *testing.T) {
 	inSession(t, 11, func(t *testing.T, s *session) {
 		for i, n := range s.nodes {
@@ -77,7 +76,6 @@ func TestEvidenceHasStatesOfAllNodes(t *testing.T) {
 	})
 }
 
-// checkState fails the test unless got matches n's actual state.
 func (s *session) checkState(n *node, got verdict.NodeState) {
 	s.t.Helper()
 	digest := n.Ledger.Digest()
@@ -139,7 +137,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		s.exchange()
 		verdict("kept", "n1 n2 n3 n4 n5 n6", "", "")
 		for round := range 2 {
-			time.Sleep(time.Second) // a view ignores the failure of a process that has only just started
+			time.Sleep(time.Second) // wait out the keep-alive that hides a new member's failure
 			last := s.nodes[len(s.nodes)-1]
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))
@@ -162,7 +160,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 			s.nodes[i].cutOff() // unreachable, but still running
 			go s.nodes[i].Run(t.Context())
 		}
-		s.network.SetDelay(150 * time.Millisecond) // limits how often the verdict polls
+		s.network.SetDelay(150 * time.Millisecond) // slow the verdict's polling loop
 		for range 2 {
 			verdict("inconclusive", "n1 n2 n6", "n5 n6 n6", "n3 n4")
 		}
@@ -172,7 +170,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 // A verdict must wait until the replicas converge and every gate is running, unless a fault is active.
 func TestVerdictWaitsForAgreement(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
-		s.network.SetDelay(150 * time.Millisecond) // limits how often the verdict polls
+		s.network.SetDelay(150 * time.Millisecond) // slow the verdict's polling loop
 		judge, other := s.nodes[0], s.nodes[2]
 		check := func(what string, wantTimeout, wantWriting bool, atLeast, atMost time.Duration) {
 			t.Helper()
@@ -224,9 +222,9 @@ func TestNodeWithoutReport(t *testing.T) {
 				}
 				other.change(func() { other.refuse = refuse })
 				e := judge.evidence()
-				wantStates, wantHistories := 3, 4 // the local archive supplies the fourth history
+				wantStates, wantHistories := 3, 4 // the missing history is read from the local archive
 				if history {
-					wantStates, wantHistories = 4, 3 // the archive is used only for nodes that report no state
+					wantStates, wantHistories = 4, 3 // no archive fallback, because the node did report its state
 				}
 				if len(e.States) != wantStates || len(e.Histories) != wantHistories {
 					t.Errorf("without a report of one node (history: %v), %d states and %d histories", history, len(e.States), len(e.Histories))
@@ -240,7 +238,6 @@ func TestNodeWithoutReport(t *testing.T) {
 	})
 }
 
-// Verdict and Story must fail if the node isn't ready or the context is cancelled.
 func TestAuditFails(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
 		judge := s.nodes[0]
@@ -276,7 +273,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 		saved.Load(s.nodes[2].Ledger, []lot.Vehicle{{Plate: "C", Entry: lot.Entry{Gate: 10, Node: "moe", Since: since}}, {Plate: "D", Entry: lot.Entry{Gate: 12, Node: "n1", Since: since}}})
 		s.exchange()
 		s.nodes[3].end("")
-		time.Sleep(time.Second) // a new member can't be declared dead immediately
+		time.Sleep(time.Second) // wait out the keep-alive that hides a new member's failure
 		s.setStatus("n4", member.Failed)
 		stories := make(map[string]bool)
 		for _, n := range s.nodes[:3] {
@@ -298,7 +295,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 	})
 }
 
-// A report must be split into small parts that add up to the whole, and must stop at the first failed send.
+// A node must send its report in small parts that add up to the whole, and must stop at the first failed send.
 func TestReportStopsEarly(t *testing.T) {
 	inSession(t, 1, func(t *testing.T, s *session) {
 		n := s.nodes[0]
@@ -350,7 +347,7 @@ func TestReportStopsEarly(t *testing.T) {
 	})
 }
 
-// Nodes that have left must not be asked for their state, but a leaving node must still include its own.
+// A verdict must skip the states of nodes that have left. A node that is itself listed as left must still include its own.
 func TestLeftNodesAreNotAsked(t *testing.T) {
 	inSession(t, 4, func(t *testing.T, s *session) {
 		s.setStatus("n3", member.Left)

@@ -10,7 +10,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// When the histories exceed the memory limit, the oldest records must be dropped first.
+// When the histories exceed the memory limit, older segments must be dropped first, and then whole histories, starting
+// with the largest.
 func TestHistoriesAreBounded(t *testing.T) {
 	newHistory := func(name string, changes uint64) (lot.Host, []string) {
 		l := lot.Host{Node: name, Incarnation: 1}
@@ -38,7 +39,7 @@ func TestHistoriesAreBounded(t *testing.T) {
 		collected.add(larry, long)
 		collected.add(gary, short)
 		collected.add(harry, medium)
-		collected.add(gary, medium) // must be ignored: the history is harry's
+		collected.add(gary, medium) // must be ignored: these segments are harry's, not gary's
 		if collected.size() > collected.max {
 			t.Errorf("the histories need %d bytes, want %d at most", collected.size(), collected.max)
 		}

@@ -44,7 +44,7 @@ func TestPartlyHealedFaultGetsNoShape(t *testing.T) {
 }
 
 func TestConcurrentHealsKeepTheirTargets(t *testing.T) {
-	const targetsPerHeal = 40_000 // enough for the writers to overlap
+	const targetsPerHeal = 40_000 // large enough that the concurrent heals overlap
 	want := []string{"a", "b", "c", "d"}
 	h := historyOf(t, func(bus *event.Bus) {
 		var heals sync.WaitGroup

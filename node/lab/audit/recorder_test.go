@@ -26,7 +26,7 @@ func TestEventsAreRecorded(t *testing.T) {
 		want = append(want, r)
 	}
 	apply := func(c lot.Change) { bus.Applied.Emit(event.Applied{Changes: []lot.Change{c}}) }
-	for first := uint64(1); first < 20; first += 10 { // two rounds of the same events
+	for first := uint64(1); first < 20; first += 10 { // emit the events twice, with different sequence numbers
 		bus.Member.Emit(event.MemberChanged{Host: gary, Transition: event.Lost, Status: "failed", Reason: "killed"})
 		record(history.Record{Kind: history.Member, Host: gary, Text: "failed (killed)"})
 		bus.Member.Emit(event.MemberChanged{Host: gary, Transition: event.Joined, Status: "alive"})

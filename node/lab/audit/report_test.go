@@ -104,7 +104,6 @@ func FuzzReport(f *testing.F) {
 	})
 }
 
-// A report with an invalid field must be rejected. Each case changes one field of a valid report.
 func TestInvalidReportsAreRefused(t *testing.T) {
 	valid := func() *wire.Testimony {
 		return &wire.Testimony{
@@ -158,7 +157,7 @@ func TestInvalidReportsAreRefused(t *testing.T) {
 	}
 }
 
-// A report must include every replica's entries, even if they take several messages.
+// A report must include the entries made by every node, even if they don't fit in one message.
 func TestReportHasAllEntries(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)

@@ -40,7 +40,7 @@ type session struct {
 	nodes   []*node
 }
 
-// A node is one process, so a restart creates a new node.
+// A node represents one process. Restarting it creates a new node with the same name.
 type node struct {
 	*Auditor
 	session *session
@@ -52,7 +52,7 @@ type node struct {
 	mu     sync.Mutex // guards the fields below
 	faults []fault.Fault
 	gates  []lot.GateID
-	refuse func(*wire.TestifyRequest) error // if it returns an error, the request fails with it
+	refuse func(*wire.TestifyRequest) error // optional hook; its error fails the Testify request
 }
 
 // change runs f with n.mu held, because the node's server reads the same fields concurrently.
@@ -150,7 +150,6 @@ func (s *session) list() {
 	}
 }
 
-// setStatus sets a member's status in every node's view.
 func (s *session) setStatus(name string, status member.Status) {
 	for i := range s.members {
 		if s.members[i].Name == name {
@@ -183,7 +182,6 @@ func (n *node) end(why string) {
 	n.change(func() { n.gates = nil })
 }
 
-// cutOff stops the node's server, making it unreachable.
 func (n *node) cutOff() {
 	if n.stop != nil {
 		n.stop()
@@ -218,8 +216,8 @@ func (s *session) epoch(g lot.GateID) (epoch uint64) {
 	return epoch
 }
 
-// record applies r to n's ledger. If r is a single entry or exit, it also emits the Command event that a user's command
-// would.
+// record applies r to n's ledger. If r is a single entry or exit, record also emits a Command event, as if a user had
+// typed the command.
 func (s *session) record(n *node, r lot.Request) {
 	start, stamp := time.Now(), n.Ledger.Clock()
 	time.Sleep(time.Millisecond)

@@ -17,12 +17,12 @@ import (
 	"parking/node/member"
 )
 
-// A machine's archive holds histories from several sessions. A verdict must use exactly those of its own session, even
-// if a process was known only to other dead processes.
+// A machine's archive can hold histories from unrelated runs of a cluster. A verdict must use only those of the current
+// run, including processes that only other dead processes knew about.
 func TestStoredHistoriesOfSession(t *testing.T) {
 	inSession(t, 2, func(t *testing.T, s *session) {
 		host := func(name string) lot.Host { return lot.Host{Node: name, Incarnation: 1} }
-		// write stores the history of a process that has seen the hosts in known.
+		// write stores a history for the named process, in which it has seen each host in known.
 		write := func(name string, isAlive bool, known ...lot.Host) {
 			log, err := history.NewLog(s.archive, host(name), replica.DefaultLedger)
 			if err != nil {
@@ -56,7 +56,7 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 		want = append(want, host("mute"))
 		write("still-alive", true)
 		want = append(want, host("still-alive"))
-		write("stranger-1", false, host("stranger-2"), loaded) // shares only the loaded file with this session
+		write("stranger-1", false, host("stranger-2"), loaded) // another run, which loaded the same saved lot
 		write("stranger-2", false, host("stranger-1"), host("stranger-3"))
 		write("stranger-3", true)
 		slices.SortFunc(want, lot.Host.Compare)
@@ -85,8 +85,8 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 	})
 }
 
-// Under Raft, the survivors may commit a dead process's last requests. A verdict must add those changes to that
-// process's history and to no other. With the CRDT ledger, it must add nothing.
+// Under Raft, the survivors may commit a process's last requests after it dies, so its history lacks those changes. A
+// verdict must add them to that history and to no other. With the CRDT ledger, it must add nothing.
 func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 	for _, kind := range []string{"raft", replica.DefaultLedger} {
 		synctest.Test(t, func(t *testing.T) {
@@ -98,11 +98,11 @@ func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 			history := dead.History
 			_ = history.Close()
 			before := dead.Ledger.OwnChanges()
-			s.enter(dead, "B") // the closed history misses these two changes
+			s.enter(dead, "B") // the history is closed, so it misses this entry and the exit
 			s.exit(dead, "A")
 			s.exchange()
 			dead.cutOff()
-			time.Sleep(time.Second) // a new member can't be declared dead immediately
+			time.Sleep(time.Second) // wait out the keep-alive that hides a new member's failure
 			s.setStatus("n4", member.Failed)
 			want := before
 			if kind != replica.DefaultLedger {
@@ -152,8 +152,8 @@ func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 	})
 }
 
-// checkCompleted fails the test unless h holds changes 1 to last, and a reconstructed exit is dated when the process
-// was last seen.
+// checkCompleted fails the test unless h holds the changes numbered 1 to last. If the verdict added the final exit, its
+// time must be h.LastSeen.
 func checkCompleted(t *testing.T, h history.History, last uint64) {
 	t.Helper()
 	next := uint64(1)
@@ -183,7 +183,7 @@ func checkCompleted(t *testing.T, h history.History, last uint64) {
 	}
 }
 
-// A failingArchive fails every Begin, and returns an error along with the results of Stored.
+// A failingArchive can't begin new segments. Its Stored method returns the histories, but also an error.
 type failingArchive struct{ history.Archive }
 
 func (a failingArchive) Begin(lot.Host, uint64) (history.Segment, error) {

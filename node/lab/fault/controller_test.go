@@ -85,7 +85,8 @@ func TestRefusedFault(t *testing.T) {
 	})
 }
 
-// Heal must report the links whose endpoints don't see each other alive within three seconds.
+// After healing a link, Heal must wait three seconds for its endpoints to see each other alive, and report the link if
+// they don't.
 func TestHealReportsDisconnectedNodes(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		_, err := nodes[0].Partition(t.Context(), [][]string{{"larry"}}, "isolate larry")
@@ -99,8 +100,8 @@ func TestHealReportsDisconnectedNodes(t *testing.T) {
 	})
 }
 
-// Faults on a node's links must end when it leaves or restarts. Kept faults, and those injected after the restart, must
-// survive.
+// When a node leaves or restarts, the faults on its links must end, unless they were injected with --keep. A fault
+// injected after the restart must stay active.
 func TestFaultsExpire(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		larry, harry := nodes[0], nodes[2]
@@ -204,7 +205,7 @@ func TestKill(t *testing.T) {
 		l.wantNoError(nodes[0].Kill(t.Context(), "gary"))
 		l.sleep(time.Second)
 		l.want("gary is dead", nodes[1].dead, true)
-		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed") // larry has not noticed the death yet
+		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed") // larry still lists gary as alive here
 		l.change(func() { nodes[1].status = member.Failed })
 		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed")
 		l.wantNoError(nodes[0].Kill(t.Context(), ""))

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Every field of an Effect must survive an encoding round trip, even when the others are unset.
+// Every field of an Effect must survive an encoding round trip.
 func TestEachFieldOfFaultArrives(t *testing.T) {
 	link := Link{From: "larry", To: "gary"}
 	check := func(what string, f Fault) {

@@ -38,7 +38,7 @@ type lab struct {
 	exchanges int      // number of Faults RPCs served
 	signals   []string // signals sent, as "stop NAME" or "continue NAME"
 
-	signalErr, listErr error // if set, returned by lab.signal and node.neighbours respectively
+	signalErr, listErr error // if set, signal fails with signalErr and neighbours with listErr
 }
 
 type node struct {
@@ -59,12 +59,12 @@ type node struct {
 	dead        bool
 	forgotten   *node // omitted from this node's member list
 	events      []string
-	oldFaults   []*wire.Fault // the faults stored by oldHandlers
+	oldFaults   []*wire.Fault // the faults held by a node that emulates release 0.2.0
 	reconnects  int           // calls to Config.Reconnect
 }
 
-// inLab runs f with one node per name. The suffix "!" makes a node refuse faults, and "@" puts it alone on its host.
-// The prefix "old" makes it speak the protocol of release 0.2.0.
+// inLab runs f with one node per name. A name that ends in "!" gets --no-faults, and one that ends in "@" is alone on
+// its host. A name that starts with "old" emulates release 0.2.0.
 func inLab(t *testing.T, names string, f func(*testing.T, *lab, []*node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -164,7 +164,6 @@ func (n *node) die() {
 	_ = n.host.Shutdown()
 }
 
-// members returns n's member list: every node except n.forgotten.
 func (n *node) members() (all []cluster.Member) {
 	n.lab.mu.Lock()
 	defer n.lab.mu.Unlock()

@@ -19,7 +19,8 @@ import (
 	"parking/node/member"
 )
 
-// oldHandlers emulates releases up to 0.2.0, which only store the faults they are sent.
+// oldHandlers returns RPC handlers that emulate releases up to 0.2.0, which store the faults they receive but don't
+// pass them on.
 func (n *node) oldHandlers() map[string]http.Handler {
 	all := make(map[string]http.Handler)
 	handleOld(n, all, wireconnect.PeerInjectProcedure, func(r *wire.InjectRequest) *wire.InjectReply {
@@ -43,8 +44,8 @@ func handleOld[Request, Reply any](n *node, to map[string]http.Handler, path str
 	})
 }
 
-// A node running an old release must catch up on the faults and heals that it missed, and its own heals must spread
-// even if they reach only one node. It doesn't support --keep, so such a fault must be refused.
+// A node running an old release must be sent the faults and heals that it missed. Its own heals must spread even if
+// they reach only one node. Old releases don't support --keep, so a --keep fault must be refused.
 func TestNodeOfRelease(t *testing.T) {
 	inLab(t, "larry gary old", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary, old := nodes[0], nodes[1], nodes[2]
@@ -83,8 +84,8 @@ func TestNodeOfRelease(t *testing.T) {
 	})
 }
 
-// An idle cluster must make no fault RPCs, either before a fault or after the heal. A command's cost must be linear in
-// the number of nodes, not quadratic.
+// An idle cluster must make no Faults RPCs, either before a fault or after the heal. The RPCs for "isolate" and "heal"
+// must be linear in the number of nodes: three and two per peer, respectively.
 func TestCallsAboutFaults(t *testing.T) {
 	inLab(t, "a b c d e f g h i j", func(t *testing.T, l *lab, nodes []*node) {
 		calls := func(during func()) (count int) {
@@ -105,7 +106,8 @@ func TestCallsAboutFaults(t *testing.T) {
 	})
 }
 
-// If a --no-faults node is unreachable during an injection, the fault must be withdrawn once that node responds again.
+// A --no-faults node can't refuse a fault while it is unreachable. Once it responds again, the other nodes must
+// withdraw the fault.
 func TestMissedFaultIsRefused(t *testing.T) {
 	inLab(t, "larry gary harry!", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[2].host.Freeze(true)
@@ -118,7 +120,8 @@ func TestMissedFaultIsRefused(t *testing.T) {
 	})
 }
 
-// A node that missed a heal must still learn of it after its peer has forgotten the node, and must not resurrect the fault.
+// If gary misses a heal and larry then drops gary from its member list, gary must still learn of the heal, and must not
+// bring the fault back.
 func TestForgottenNodeLearnsOfHeal(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary := nodes[0], nodes[1]
@@ -145,8 +148,8 @@ func TestNewMemberGetsTombstones(t *testing.T) {
 	})
 }
 
-// Serf may briefly list a new process as left. A kept fault must still record it as running, because a starting node
-// waits only for running endpoints.
+// Serf may briefly list a new process as left. Once it is listed as alive again, a --keep fault must mark it as
+// running, because a starting node waits only for a fault's running endpoints.
 func TestProcessRefutesItsLeave(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")
@@ -159,7 +162,7 @@ func TestProcessRefutesItsLeave(t *testing.T) {
 	})
 }
 
-// records fetches n's records with an empty request, as release 0.2.0 would send.
+// records fetches n's fault records over RPC. The request is empty, like one from release 0.2.0.
 func (n *node) records() []*wire.KnownFaults_Record {
 	link := n.direct.Link(cluster.Member{Member: member.Member{Name: n.name, Addr: n.host.Addr()}})
 	defer link.Close()

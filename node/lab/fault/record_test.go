@@ -10,8 +10,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Three replicas heal links, update endpoints and merge in random order. They must converge on a record that holds
-// exactly the unhealed links.
+// Three replicas of a fault record heal links, update endpoints and merge in random order. They must converge, and keep
+// exactly the links that none of them healed.
 func TestRecordsConverge(t *testing.T) {
 	seed := testkit.Seed(t)
 	random, names := rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c", "d"}
@@ -59,8 +59,8 @@ func TestRecordsConverge(t *testing.T) {
 	}
 }
 
-// Only the newest tombstones must be retained. An evicted one must not count as new, or two nodes would exchange
-// tombstones for ever.
+// At capacity, the oldest tombstones must be evicted. Receiving an evicted tombstone again must not count as a change,
+// or two nodes would exchange tombstones for ever.
 func TestTombstonesAreLimited(t *testing.T) {
 	s := state{records: make(map[uint64]record), learned: make(map[uint64]uint64)}
 	tombstone := func(id uint64) record {

@@ -36,8 +36,8 @@ func TestPauseAfterPause(t *testing.T) {
 	})
 }
 
-// A failed stop signal must leave no fault behind. While the host's processes can't be listed, Resume must fail and the
-// pause must be remembered.
+// If the stop signal fails, Pause must leave no fault behind. If the host's processes can't be listed, Resume must fail
+// and leave the pause active.
 func TestSignalsFail(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		larry := nodes[0]
@@ -62,7 +62,7 @@ func TestSignalsFail(t *testing.T) {
 	})
 }
 
-// A node must pause itself only if another node on its host accepts faults, and so can resume it.
+// A node may pause itself only if another node on its host could resume it. A --no-faults node doesn't count.
 func TestPauseNeedsHelper(t *testing.T) {
 	inLab(t, "larry! gary harry far@", func(t *testing.T, l *lab, nodes []*node) {
 		isolated, err := nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")

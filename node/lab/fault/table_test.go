@@ -10,7 +10,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// Every field of Effect must be handled by Hinders, String and the table, even when other faults share the link.
+// Hinders, String and Table must each handle every field of Effect. Table must preserve the field even when other
+// faults share the link.
 func TestEachFieldOfAnEffect(t *testing.T) {
 	hindering := map[string]bool{"Cut": true, "Drop": true, "Delay": true, "DropPushes": true, "Dup": false, "Jitter": false}
 	texts := make(map[string]string)
@@ -48,7 +49,6 @@ func TestEachFieldOfAnEffect(t *testing.T) {
 	}
 }
 
-// Values exactly at a field's limit must be accepted, and those just past it rejected.
 func TestLimitsOfEffects(t *testing.T) {
 	for _, c := range []struct {
 		e       fault.Effect

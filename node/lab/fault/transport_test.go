@@ -139,8 +139,8 @@ func (c *packetCounter) WriteToAddress([]byte, member.Address) (time.Time, error
 
 func (c *packetCounter) Shutdown() error { return nil }
 
-// Packets beyond the maxDelayedPackets already in flight must be dropped. The capacity must come back as they are
-// delivered, or a delayed link would eventually go dead.
+// Once maxDelayedPackets packets are in flight, further ones must be dropped. Delivered packets must stop counting
+// towards that limit, or a delayed link would eventually drop everything.
 func TestManyLatePackets(t *testing.T) {
 	const maxLate = 1 << 14
 	synctest.Test(t, func(t *testing.T) {
@@ -229,7 +229,6 @@ func (p *pair) stream() (near, far net.Conn) {
 	return near, <-p.gary.StreamCh()
 }
 
-// read reads once from c, with a timeout of d.
 func read(c net.Conn, d time.Duration) (string, error) {
 	_ = c.SetReadDeadline(time.Now().Add(d))
 	defer func() { _ = c.SetReadDeadline(time.Time{}) }()
@@ -252,7 +251,6 @@ func wantRead(t *testing.T, c net.Conn, d time.Duration, want string) {
 	}
 }
 
-// wantNothing fails the test if anything arrives at c within d.
 func wantNothing(t *testing.T, c net.Conn, d time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -398,7 +396,7 @@ func TestSlowStreams(t *testing.T) {
 	})
 }
 
-// Packet loss must delay a stream's bytes without losing any.
+// Packet loss on a stream must only delay data, never lose it.
 func TestLossOnStreams(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, far := p.stream()
@@ -418,7 +416,7 @@ func TestLossOnStreams(t *testing.T) {
 	})
 }
 
-// Bytes still delayed at Close must be delivered before EOF.
+// Closing a delayed stream must still deliver the bytes in flight, followed by EOF.
 func TestCloseOfSlowStream(t *testing.T) {
 	inPair(t, func(p *pair) {
 		near, far := p.stream()
@@ -465,7 +463,8 @@ func TestSlowStreamIsLimited(t *testing.T) {
 	})
 }
 
-// After a heal, in-flight packets, bytes and dials must wait only for the delay of the remaining faults.
+// Healing a delay must speed up the packets, bytes and dials already in flight. They must wait only as long as the
+// remaining faults require.
 func TestHealHastensWhatIsLate(t *testing.T) {
 	for _, remains := range []time.Duration{0, 100 * time.Millisecond} {
 		inPair(t, func(p *pair) {

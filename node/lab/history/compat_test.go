@@ -8,8 +8,8 @@ import (
 	"parking/lot"
 )
 
-// Extensions to the format must be stored as Member records whose text begins with "alive". Release 1d11378 treats an
-// unknown kind of record as damage, and any other status as a dead member.
+// New kinds of information must be stored as Member records whose text begins with "alive", so that older builds ignore
+// them. Commit 1d11378 treats an unknown record kind as damage, and any other text as a member's death.
 func TestEarlierReleasesIgnoreNewRecords(t *testing.T) {
 	want := lot.ChangeID{Host: lot.Host{Node: "larry", Incarnation: 7}, Seq: 12}
 	loaded := LoadedEntry(time.Now(), want, "A is 1")

@@ -62,8 +62,8 @@ func TestMappingRefused(t *testing.T) {
 	})
 }
 
-// checkStoppedLog writes two records, calls stop, and writes three more. After stop, writing to the log's mapping must cause
-// a memory fault. The log must count the three records as missing, and its files must still show a loss after Close.
+// checkStoppedLog writes two records, calls stop, and writes three more. stop must arrange for later writes to cause a
+// memory fault. The log must count the last three records as missing, and its files must still show a loss after Close.
 func checkStoppedLog(t *testing.T, dir string, stop func(*Log)) {
 	t.Helper()
 	archive := NewDir(dir, "g")
@@ -108,8 +108,8 @@ func TestFullBtrfs(t *testing.T) {
 	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) { checkStoppedLog(t, d.Dir, func(*Log) { d.Fill() }) })
 }
 
-// Writing to a read-only mapping causes a memory fault, just like writing to a full btrfs. The log must survive it,
-// whether the first write to fail is a record or a heartbeat.
+// Writing to a mapped file on a full btrfs causes a memory fault, which the test simulates with a read-only mapping.
+// The log must survive, whether the first failed write is a record or a heartbeat.
 func TestWritesFault(t *testing.T) {
 	for _, first := range []func(*Log){func(*Log) {}, (*Log).Heartbeat} {
 		checkStoppedLog(t, t.TempDir(), func(l *Log) {

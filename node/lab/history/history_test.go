@@ -24,7 +24,6 @@ var larry = lot.Host{Node: "larry", Incarnation: 0x1234567890abcdef}
 
 func newDir(t testing.TB) *Dir { return NewDir(filepath.Join(t.TempDir(), "history"), "g") }
 
-// records returns copies of h's records.
 func records(h History) (out []Record) {
 	for _, r := range h.Records.All() {
 		out = append(out, *r)
@@ -93,7 +92,8 @@ func TestFormatIsStable(t *testing.T) {
 	}
 }
 
-// Repeated reads of the same state must be coalesced into a single record, which describes the read that began last.
+// Repeated "read" commands that see the same state must be coalesced into one record, which describes the read that
+// began last.
 func TestManyReadsAreOneRecord(t *testing.T) {
 	l, err := NewLog(newDir(t), larry, "raft")
 	if err != nil {
@@ -229,8 +229,8 @@ func TestStallIsRecordedAsAFault(t *testing.T) {
 	})
 }
 
-// A long log must drop its oldest segment and count the lost records. The checkpoint that starts each segment must
-// still cover the earlier changes.
+// A long log must drop its oldest segment and count the lost records. It must still know which changes it had seen,
+// because each segment starts with a checkpoint of them.
 func TestLongLogDropsItsOldestSegment(t *testing.T) {
 	a := newDir(t)
 	l, err := NewLog(a, larry, "crdt")

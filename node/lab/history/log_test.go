@@ -28,7 +28,7 @@ func TestRestart(t *testing.T) {
 	for round := range 4 {
 		l.Add(Record{Kind: Saw, Host: gary, First: 1, Last: 3})
 		l.Add(Record{Kind: Other, First: 1, Last: 1})
-		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // still buffered
+		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // the log buffers its latest Saw record
 		h, ok := Read(l.Segments())
 		switch got := records(h); {
 		case !ok:
@@ -45,7 +45,7 @@ func TestRestart(t *testing.T) {
 			t.Errorf("round %d: the second arrival has Last = %d, want %d", round, got[2].Last, 4+round)
 		}
 
-		l.Add(Record{Kind: Saw, Host: gary, First: 100, Last: 100}) // still buffered
+		l.Add(Record{Kind: Saw, Host: gary, First: 100, Last: 100}) // stays buffered, so Restart must discard the buffer too
 		l.Restart()
 		if h, ok := Read(l.Segments()); !ok || h.Records.Len() != 0 || h.Missing != 0 || h.Damaged {
 			t.Errorf("round %d: after a restart the log has %+v", round, records(h))
@@ -57,7 +57,7 @@ func TestRestart(t *testing.T) {
 type brokenArchive struct {
 	*Dir
 	room   int // size limit for new segments
-	begins int // remaining successful Begin calls
+	begins int // how many more calls to Begin will succeed
 	open   int // segments not yet closed
 }
 
@@ -136,7 +136,7 @@ func TestArchiveFails(t *testing.T) {
 	}
 }
 
-// A gap between heartbeats must count as a fault only if it exceeds stallThreshold.
+// A gap between heartbeats must be recorded as a fault only if it exceeds stallThreshold.
 func TestLimitOfStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := NewLog(newDir(t), larry, "crdt")
@@ -200,7 +200,8 @@ func TestDamagedSegments(t *testing.T) {
 	}
 }
 
-// Records added to a history after Read must keep their fields and be counted, without affecting earlier copies.
+// Records added to a History must read back unchanged and be included in its counts. An earlier copy of its Records
+// must not change.
 func TestAddedRecords(t *testing.T) {
 	l, _ := NewLog(newDir(t), larry, "crdt")
 	l.Add(samples()[0])

@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// ago returns a past time whose age differs between the wall clock and the monotonic clock. Package time can't
-// construct one, hence unsafe.
+// ago returns a time whose age is wall by the wall clock and monotonic by the monotonic clock. It uses unsafe because
+// package time can't construct such a value.
 func ago(t *testing.T, wall, monotonic time.Duration) time.Time {
 	t.Helper()
 	now := time.Now()
@@ -29,7 +29,8 @@ func TestStallOnEitherClock(t *testing.T) {
 	}{
 		"the host has slept":                   {time.Hour, 0, 2},
 		"the clock was set back during a stop": {-time.Hour, time.Minute, 2},
-		"the clock was set back":               {-time.Hour, -time.Minute, 0}, // the minute is slack for a busy machine
+		// The monotonic age is negative so that a slow test machine isn't mistaken for a stall.
+		"the clock was set back": {-time.Hour, -time.Minute, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, err := NewLog(new(Memory), larry, "crdt")
@@ -37,7 +38,7 @@ func TestStallOnEitherClock(t *testing.T) {
 				t.Fatal(err)
 			}
 			l.lastBeat = ago(t, c.wall, c.monotonic)
-			l.Segments() // a verdict may read the log before the first heartbeat
+			l.Segments() // a verdict may read the log first, which must not hide the stall
 			l.Heartbeat()
 			if h, _ := Read(l.Segments()); h.Records.Len() != c.records {
 				t.Errorf("the log has %+v, want %d records", records(h), c.records)

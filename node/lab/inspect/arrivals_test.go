@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// Even when several authors' changes arrive interleaved, they must be stored as a few runs of consecutive changes. Each
-// change must be found until newer runs overwrite it in the ring buffer.
+// Consecutive changes from one node must be stored as a single run, even if another node's changes arrive in between.
+// find must locate a change until newer runs overwrite it in the ring buffer.
 func TestArrivalsKeepLatest(t *testing.T) {
 	var a arrivals
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 2}}
@@ -48,7 +48,7 @@ func TestArrivalsKeepLatest(t *testing.T) {
 	}
 }
 
-// Whichever way a change's first copy arrived, its route must say so, and report how many copies were received.
+// A change's route must report how its first copy arrived, and how many copies were pushed or gossiped.
 func TestRoutes(t *testing.T) {
 	moe, bus := newTestLedger("moe")
 	i := newTestInspector(moe, bus)

@@ -12,8 +12,8 @@ import (
 	"parking/node/event"
 )
 
-// If a replica's log has been trimmed, the diff falls back on full states. It must find the same vehicles either way,
-// in both directions.
+// If a replica's log has been trimmed, the diff falls back on comparing full states. Both methods must find the same
+// entries and exits, whichever replica runs the diff.
 func TestDifferenceOfStates(t *testing.T) {
 	for _, logSizes := range [][2]int{{crdt.DefaultLog, crdt.DefaultLog}, {1, 1}, {1, crdt.DefaultLog}, {crdt.DefaultLog, 1}} {
 		newReplica := func(name string, logSize int) *replica.Store {

@@ -146,7 +146,6 @@ func TestLookWithWrongAnswers(t *testing.T) {
 	}
 }
 
-// noPeers is an empty peer set.
 type noPeers struct{ replicate.Peers }
 
 func (noPeers) Names() []string { return nil }

@@ -20,7 +20,6 @@ func newTestLedger(name string) (*replica.Store, *event.Bus) {
 	return replica.New(host, crdt.DefaultLog, time.Now, bus), bus
 }
 
-// newTestInspector returns an Inspector for l that knows no gossip routes.
 func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 	return New(Config{
 		Self: l.Self().Node(), Replica: l, Bus: bus, Ready: func(context.Context) error { return nil },
@@ -33,7 +32,8 @@ var deliveries = []struct{ way, why event.Way }{
 	{event.Gossip, EventWay}, {event.Fanout, EventWay}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
 }
 
-// Why must report how each of a plate's entries and exits arrived, and what became of it.
+// Inspector.Why must report how each of a plate's entries and exits reached this node, and its fate, such as live or
+// superseded.
 func TestAccountOfPlate(t *testing.T) {
 	larry, bus := newTestLedger("larry")
 	inspector := newTestInspector(larry, bus)
@@ -137,7 +137,7 @@ func TestAccountOfPlate(t *testing.T) {
 			t.Errorf("%s: the exit has Overtaken = true, want false", call)
 		}
 	}
-	// An entry arrives in a full state transfer.
+	// An entry that arrives in a full state transfer must be labelled as such.
 	gary.Enter(now, "C", 1)
 	if err := larry.MergeState(gary.State(), replica.Delivery{}); err != nil {
 		t.Fatal(err)

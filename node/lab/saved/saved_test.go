@@ -103,7 +103,8 @@ func TestChangesDuringLoad(t *testing.T) {
 	}
 }
 
-// The ack timeout must grow with the size of the load. The peer takes five seconds, so only the largest load is confirmed.
+// The ack timeout must grow with the size of the load. The peer takes five seconds to acknowledge, so only the largest
+// load waits long enough.
 func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	for count, isConfirmed := range map[int]bool{10: false, changesPerWait: false, 2 * changesPerWait: true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -123,8 +124,8 @@ func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	}
 }
 
-// A verdict needs every change of a load. A replica that received a full state knows only the vehicles still present,
-// so it must return placeholders for the rest.
+// A verdict needs every change that a load made. A replica that was sent a full state knows only the vehicles still
+// present, so Changes must return placeholders for those that have left.
 func TestLoadedChangesAreNumbered(t *testing.T) {
 	var saved []lot.Vehicle
 	for i := range 12 {

@@ -36,7 +36,7 @@ func TestFrozenHostHoldsPacketsAndStreams(t *testing.T) {
 		}
 		far := <-b.StreamCh()
 		b.Freeze(true)
-		b.Freeze(true) // Freeze is idempotent
+		b.Freeze(true) // freezing twice must be the same as freezing once
 		a.WriteTo([]byte("in"), b.Addr())
 		b.WriteTo([]byte("out"), a.Addr())
 		near.Write([]byte("stream"))

@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/internal/shape"
 )
 
-// Each fault description must yield a command that reproduces the fault, and the set of affected links.
+// Parsing a fault's description must yield the affected links and a command that reproduces the fault.
 func TestFaultsAreParsed(t *testing.T) {
 	const aroundGary, halves = "gary<>harry gary<>larry gary<>moe", "gary<>harry gary<>moe harry<>larry larry<>moe"
 	for _, c := range []struct{ text, command, links, effect string }{
@@ -71,7 +71,7 @@ func TestListedVehicles(t *testing.T) {
 	}
 }
 
-// A story must insert "set ack" before a change only if that node's ack level has changed.
+// A story must insert "set ack" only when a command's ack level differs from the previous one on the same node.
 func TestConfirmations(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -153,7 +153,8 @@ func TestFlagsOfFirstNode(t *testing.T) {
 	}
 }
 
-// When nodes start together, only one records the lot's settings. The story must find them even if that node isn't the first.
+// When nodes start together, only one records the lot's settings. The story's "start" command must include them even if
+// another node started first.
 func TestFlagsOfOtherNode(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 3), c.start("gary", 0, 0)
@@ -165,14 +166,14 @@ func TestFlagsOfOtherNode(t *testing.T) {
 	}
 }
 
-// A killed process can't record its exit. The story must kill it when it was last seen, so that the kill precedes the
-// restart.
+// A killed process can't record its exit. The story must place the kill at the time the process was last seen, so that
+// it precedes even a quick restart.
 func TestQuickRestart(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
 	larry.types("track_entry", "A", 1)
 	gary.last, gary.hasEnded = c.now, true
-	c.now = c.now.Add(time.Millisecond - time.Second) // start advances the clock by a second
+	c.now = c.now.Add(time.Millisecond - time.Second) // restart 1ms later; start adds the second back
 	c.start("gary", 0, 0).types("track_exit", "A", 1)
 	text, err := Write(c.evidence())
 	if err != nil || !strings.Contains(text, "\nkill gary\nrestart gary\n") {
@@ -180,8 +181,8 @@ func TestQuickRestart(t *testing.T) {
 	}
 }
 
-// When a gate moves off a running node, the story must attribute that to a user, unless the node left soon afterwards
-// and so was handing its gates over.
+// When a gate moves off a running node, the story must include a "gate move" command. The exception is a node that
+// leaves soon afterwards, because it was handing over its gates.
 func TestMovesByLeavingNodes(t *testing.T) {
 	for stayed, isMove := range map[time.Duration]bool{time.Second: false, leaveTime - 2*time.Second: false, leaveTime: true, time.Hour: true} {
 		w := newCluster(t)
@@ -197,7 +198,7 @@ func TestMovesByLeavingNodes(t *testing.T) {
 	}
 }
 
-// A script can't refer to a saved lot, so loaded entries must become commands typed on the node that loaded them.
+// A story can't refer to a saved lot, so each loaded entry must become a "track_entry" command on the node that loaded it.
 func TestLoadedEntries(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)

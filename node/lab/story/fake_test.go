@@ -27,7 +27,7 @@ type fakeNode struct {
 	late       time.Duration // how far its clock is behind
 	from, last time.Time     // when it started and was last alive
 	hasEnded   bool
-	side       int // partition side; changes don't cross sides
+	side       int // its side of the partition; changes spread only within a side
 	changes    uint64
 	seen       map[lot.Host]uint64
 }
@@ -92,7 +92,7 @@ func (c *cluster) exchange() {
 	}
 }
 
-// types records a successful command typed on this node.
+// types records that a user typed command on this node, and that it succeeded.
 func (n *fakeNode) types(command string, p lot.Plate, g lot.GateID) { n.typesAt(n, command, p, g) }
 
 // typesAt is like types, but the change is made by owner, which runs the gate.
@@ -107,7 +107,6 @@ func (n *fakeNode) typesAt(owner *fakeNode, command string, p lot.Plate, g lot.G
 	n.add(history.Record{Kind: history.Answered, Text: command, Plate: p, Gate: g, Host: owner.host, First: seq, Last: seq})
 }
 
-// sets records a successful "set" command.
 func (n *fakeNode) sets(name string, value int) {
 	n.now = n.now.Add(time.Second)
 	seq := n.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: name, Value: value}})
@@ -154,7 +153,7 @@ func (n *fakeNode) everywhere(r history.Record) {
 	}
 }
 
-// notice makes each node record status for the nodes across the partition.
+// notice makes each node record that the nodes across the partition have the given status.
 func (c *cluster) notice(status string) {
 	for _, n := range c.running() {
 		for _, o := range c.running() {

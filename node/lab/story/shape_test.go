@@ -25,8 +25,8 @@ func (c *cluster) wantTruncationError() {
 	}
 }
 
-// An old node records only a truncated description of a long fault. Write must fail unless a newer node has recorded
-// the fault in full, as a shape.
+// An old release truncates a long fault command in its history. Write must fail unless a newer node has recorded the
+// whole fault as a shape.Shape.
 func TestLongFaultTypedAtOldNode(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -94,7 +94,8 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 	}
 }
 
-// If many small partitions are connected through only one node, they may never converge, so the story must not wait for that.
+// If many small sides of a partition are connected only through one node, they may never converge, so the story must
+// omit "await converged".
 func TestBridgedPartition(t *testing.T) {
 	for _, test := range []struct {
 		name      string
@@ -184,8 +185,8 @@ func TestFaultNamesNodeWithoutHistory(t *testing.T) {
 	}
 }
 
-// A kept fault still applies when a node with no history returns. Omitting the fault would change the outcome, so the
-// story must be refused unless the fault was healed first.
+// A --keep fault names a node whose history is missing, and that node later restarts. The story can't reproduce the
+// fault, and omitting it would change the outcome, so Write must fail unless the fault was healed first.
 func TestNodeWithoutHistoryReturns(t *testing.T) {
 	for name, isHealedFirst := range map[string]bool{"behind the cut": false, "after the heal": true} {
 		t.Run(name, func(t *testing.T) {

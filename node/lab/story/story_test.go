@@ -70,7 +70,7 @@ func TestRestartsWithData(t *testing.T) {
 	larry.fails(lot.Present, "track_entry", "ABC 123", 1)
 	larry.ends("")
 	for _, n := range c.nodes {
-		n.side = 1 // hide their changes from the next process
+		n.side = 1 // keep the old processes' changes from reaching the new one
 	}
 	larry = start(history.CreatedData, 0)
 	larry.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "spaces", Value: 3, Initial: true}})
@@ -144,7 +144,8 @@ gary> verdict
 	}
 }
 
-// Older releases record only that a fault ended, not the heal command, so the story must heal that fault's links.
+// Older releases record that a fault ended, but not the "heal" command that ended it. The story must derive a command
+// that heals just that fault.
 func TestFaultsEndOneByOne(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -193,8 +194,8 @@ larry> verdict
 `)
 }
 
-// Under Raft, a minority refuses all commands and track_entry fails in a full lot. The story must reproduce both, and
-// also a request with an unknown outcome that commits after the heal.
+// A story must reproduce Raft's refusals: a minority can't write, and track_entry fails in a full lot. It must also
+// reproduce a request whose outcome was unknown, but which committed after the heal.
 func TestLedgerWithMajority(t *testing.T) {
 	c := newCluster(t)
 	c.ledger = "raft"
@@ -314,7 +315,8 @@ larry> verdict
 `)
 }
 
-// Near-simultaneous commands, and a crash before the last change has replicated, must be flagged as timing-dependent.
+// The story must flag results that depend on timing: those of near-simultaneous commands, and the final vehicles if a
+// node crashes before replicating its last change.
 func TestMilliseconds(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -346,8 +348,8 @@ gary> verdict
 `)
 }
 
-// A story must reproduce events that occur more than once. Here restarts, gate moves, link faults, pauses and changes
-// of a setting each occur twice.
+// A story must reproduce repeated events. Here each of these happens twice: a restart, a gate move, a link fault, a
+// pause and "set spaces".
 func TestEverythingTwice(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -513,8 +515,8 @@ func TestNoStory(t *testing.T) {
 	}
 }
 
-// A command typed right after the shell's "fg" proves that the pause is over, even though no node has recorded that
-// yet. The story must resume the node first.
+// If a user resumes a paused node with the shell's "fg" and types a command at once, no node has recorded the end of
+// the pause yet. The story must still put "resume" before that command.
 func TestCommandEndsPause(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 2), c.start("gary", 0, 0)
@@ -527,7 +529,8 @@ func TestCommandEndsPause(t *testing.T) {
 	}
 }
 
-// On a slow link, two entries of one plate race. The story must keep both, without asserting the second one's result.
+// Two nodes on a slow link enter the same plate concurrently. The story must keep both commands, without asserting the
+// second one's result.
 func TestSlowLink(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -588,8 +591,8 @@ dan> read --stale
 `)
 }
 
-// Faults and heals must appear at the prompt where they were typed, even if no node recorded their effect. A heal with
-// nothing to heal is dropped.
+// The story must run each fault and heal command on the node where it was typed, even if no node recorded its effect. A
+// "heal" with nothing to heal must be omitted.
 func TestTypedFaults(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)

@@ -45,7 +45,7 @@ func cuts(sides ...string) map[fault.Link]fault.Effect {
 	return links
 }
 
-// The records in this table are the stored format, so they must never change.
+// The want strings are the format in which histories store shapes, so they must never change.
 func TestFormat(t *testing.T) {
 	uplink := map[fault.Link]fault.Effect{
 		{From: "a", To: "b"}: {Drop: 0.25, Delay: time.Second, Jitter: time.Millisecond, Dup: 0.5},
