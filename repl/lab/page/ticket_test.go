@@ -24,7 +24,6 @@ func newTicketTest(t *testing.T, at string) ticketTest {
 	return ticketTest{t, New(nil, Info{}, netip.MustParseAddrPort(at), "SECRETKEY")}
 }
 
-// issue returns a URL with a new ticket.
 func (t ticketTest) issue() string {
 	t.Helper()
 	r, w := httptest.NewRequest("POST", "http://127.0.0.1:4000"+ticketPath, nil), httptest.NewRecorder()
@@ -37,8 +36,8 @@ func (t ticketTest) issue() string {
 	return reply.Address
 }
 
-// expect sends a request from the given IP address and checks the response. It must set a cookie exactly if the status
-// is 200, and never reveal the key.
+// expect sends a request from the IP address from, and checks the response. Only a 200 may set a cookie, and it must.
+// No response may reveal the page's key.
 func (t ticketTest) expect(method, address, from string, status int, text string, headers ...string) {
 	t.Helper()
 	r, w := httptest.NewRequest(method, address, nil), httptest.NewRecorder()
@@ -65,12 +64,13 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.issue()
-		p.expect("GET", first, "127.0.0.1", 410, "was already used") // even after expiry, so that a slow browser is warned
+		// Reuse must be reported even after expiry, so that a slow browser still learns of a theft.
+		p.expect("GET", first, "127.0.0.1", 410, "was already used")
 	})
 }
 
-// A ticket is exchanged for a session cookie. Reusing the ticket suggests theft, so it must revoke that cookie and
-// close its streams. Until then, the cookie must not reveal the key or obtain more tickets.
+// A one-time ticket is exchanged for a session cookie, which must not reveal the page's key or obtain more tickets. A
+// second use of the ticket suggests theft, so it must revoke the cookie and close its event streams.
 func TestSecondUseRevokesPass(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -123,7 +123,7 @@ func TestSecondUseRevokesPass(t *testing.T) {
 
 func TestRefusedRequestLeavesTicket(t *testing.T) {
 	p := newTicketTest(t, "10.0.0.5:4000")
-	p.server.LocalIP = netip.MustParseAddr("127.0.0.1") // the page listens on all addresses
+	p.server.LocalIP = netip.MustParseAddr("127.0.0.1") // as if the page also listened on loopback
 	address := p.issue()
 	p.expect("GET", address, "10.0.0.6", 403, "only works on the computer", "X-Forwarded-For", "127.0.0.1")
 	p.expect("GET", address, "10.0.0.5", 403, "only works on the computer")
@@ -138,7 +138,8 @@ func TestRefusedRequestLeavesTicket(t *testing.T) {
 	p.expect("GET", address, "::1", 200, "url=/ui/")
 }
 
-// If the page listens only on a non-loopback address, local browsers connect from there, so their tickets must be accepted.
+// If the page listens only on a non-loopback address, local browsers connect from that address and must be able to
+// redeem tickets.
 func TestTicketOfPageWithoutLoopback(t *testing.T) {
 	p := newTicketTest(t, "10.0.0.5:4000")
 	address := p.issue()

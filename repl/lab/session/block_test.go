@@ -30,12 +30,12 @@ func findLastCheck(t *testing.T, page string) (number int, isRefused bool) {
 	return number, false
 }
 
-// Anything that looks like a step or an expectation must be played, or else rejected with its line number.
+// Anything in a Markdown page that looks like a step or an expectation must be played, or else rejected with its line number.
 func TestNoLineOfPageIsDropped(t *testing.T) {
 	const played, refused = false, true
 	for _, c := range []struct {
 		text      string
-		line      int // relative to text
+		line      int // counted from the start of text
 		isRefused bool
 	}{
 		{"<!--parking\na> read\n   7 taken -->\n", 3, played},
@@ -89,7 +89,7 @@ func TestNoLineOfPageIsDropped(t *testing.T) {
 	}
 }
 
-// Sessions that a page only mentions, quotes or comments out must be ignored.
+// Parse must ignore steps that a Markdown page only mentions, quotes or comments out.
 func TestPageWithOtherText(t *testing.T) {
 	for _, text := range []string{
 		"<!-- parking is a teaching cluster -->\n", "<!-- Parking lots:\n   - one\n-->\n", "<!--parking-lot notes-->\n", "<!--parking-->\n",

@@ -16,7 +16,7 @@ func TestContainsWords(t *testing.T) {
 		{`"ABC 123" 1 larry`, row, true},
 		{"ABC 123 2 gary", row, false}, // words must be adjacent
 		{"1 larry 2 gary", row, false},
-		{"ABC ... gate 2 on gary", row, true}, // ... skips any words
+		{"ABC ... gate 2 on gary", row, true}, // "..." skips any words
 		{"larry ... ABC", row, false},         // order matters
 		{"... larry ...", row, true},
 		{"... ... ABC", row, true},

@@ -82,7 +82,6 @@ func awaitSecondNode(name string) bool {
 	return testkit.Poll(5*time.Second, func() bool { pairs, _ := filepath.Glob(filepath.Join(dir, "*.pair")); return len(pairs) > 1 })
 }
 
-// serve accepts attached terminals until stop is called.
 func serve(name, cluster string) (stop func()) {
 	id := discover.ID{Name: name, Cluster: cluster, Fingerprint: "05dd294a383e66b9"}
 	claim, err := discover.ReserveName(os.Getenv("PARKING_RUNTIME_DIR"), id)
@@ -137,7 +136,7 @@ func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opt
 			fmt.Fprintf(out, " %d   %s   running\n", g, name)
 		}
 		return nil
-	case "read": // only every third read hears from gary
+	case "read": // only every third "read" gets an answer from gary
 		fmt.Fprintln(out, []string{"same on gary", "no answer from gary", "no answer from gary"}[fakeReads.Add(1)%3])
 		return nil
 	case "status":
@@ -167,7 +166,7 @@ func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opt
 			return repl.ErrDie
 		}
 		return signalByName(rest, syscall.SIGKILL)
-	case "rebalance": // hijacked to kill larry
+	case "rebalance": // makes larry die unexpectedly
 		if err := signalByName("larry", syscall.SIGKILL); err != nil {
 			return err
 		}

@@ -32,8 +32,8 @@ func TestTrueFields(t *testing.T) {
 	}
 }
 
-// All these expectations must fail. Plain gjson would accept those without "...", because it evaluates a bad path to an
-// empty or partial value instead of an error.
+// These expectations are all false and must fail. Most have a bad path, which gjson alone would accept because it
+// returns an empty or partial value instead of an error.
 func TestFalseFields(t *testing.T) {
 	for _, text := range []string{
 		`.vehicles.#.palte = []`, `.vehicles.#.total = []`, `.vehicles.#.palte|# = 0`, `.vehicles.#.conflict.# = []`, `.vehicles.#.plate.# = []`,

@@ -12,7 +12,6 @@ import (
 	"parking/repl"
 )
 
-// On a full disk, the previous recording must survive.
 func TestRecordingOnFullDisk(t *testing.T) {
 	for _, file := range []string{"x.cast", "x.svg"} {
 		t.Run(file, func(t *testing.T) {
@@ -23,7 +22,7 @@ func TestRecordingOnFullDisk(t *testing.T) {
 				}
 				_, _ = fmt.Fprintln(r, "larry> read")
 				if err := r.Close(true); err != nil {
-					return fmt.Errorf("%s: %w", path, err) // as "parking demo" prints it
+					return fmt.Errorf("%s: %w", path, err) // TestWriter requires the path, which "parking demo" adds
 				}
 				return nil
 			}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
@@ -31,7 +30,7 @@ func TestRecordingOnFullDisk(t *testing.T) {
 	}
 }
 
-// The previous recording must also survive if the disk fills up midway.
+// If the disk fills up in the middle of a recording, the previous recording must survive.
 func TestDiskFullWhileRecording(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		path := d.Dir + "/x.cast"
@@ -65,7 +64,6 @@ func TestDiskFullWhileRecording(t *testing.T) {
 	})
 }
 
-// On a full disk, "parking demo --update" must leave the script intact.
 func TestUpdateOnFullDisk(t *testing.T) {
 	create := func(path string) error {
 		err := renameio.WriteFile(path, []byte("start larry\nlarry> read\n   x\n"), 0o600)

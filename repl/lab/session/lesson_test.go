@@ -39,7 +39,6 @@ func TestParseLesson(t *testing.T) {
 	}
 }
 
-// Every lesson must have what "parking learn" needs, and be numbered in course order.
 func TestLessonsAreComplete(t *testing.T) {
 	namesLedger := regexp.MustCompile(`^[^>]*\nstart .*--ledger `)
 	for i, l := range Lessons() {

@@ -66,7 +66,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// A "?" step may succeed or be refused, but its expectations must still hold.
+// A command prefixed with "?" may succeed or be refused, but its expectations must hold either way.
 func TestOptionalRefusal(t *testing.T) {
 	for script, passes := range map[string]bool{
 		"? a> track_exit A\n? a> read\n":       true,

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// With Verdict set, a run must end with a verdict if any node is still up. A broken promise must fail the run and show
-// the details.
+// With Config.Verdict set, the player must finish by running "verdict" if any node is still up. If that reports a
+// broken promise, the run must fail and show the details.
 func TestVerdictAtTheEnd(t *testing.T) {
 	for _, c := range []struct {
 		script, want string
@@ -36,7 +36,7 @@ func TestVerdictAtTheEnd(t *testing.T) {
 	}
 }
 
-// Next must be called before each step, and its error must stop the run before that step plays.
+// Screen.Next must be called before each step. If it returns an error, the run must stop without playing that step.
 func TestRunStepByStep(t *testing.T) {
 	const page = "# Title\n\n```parking\nstart larry\nlarry> gates\n```\n\n## Second\n\n```parking\n# prose\nlarry> gates\n```\n"
 	for last := 1; last <= 4; last++ {
@@ -63,7 +63,7 @@ func TestRunStepByStep(t *testing.T) {
 	}
 }
 
-// The parser must track which nodes are paused, because a command at one has to resume it first.
+// The parser must track which nodes are paused, because a paused node has to be resumed to run a command.
 func TestPausedNodesAreRemembered(t *testing.T) {
 	p := newParser("x.park", "")
 	parse := func(line string) {

@@ -158,7 +158,8 @@ func TestParseEncodings(t *testing.T) {
 	}
 }
 
-// A step with invalid UTF-8 or a control character must be rejected with its line number. Comments may use any encoding.
+// A step with invalid UTF-8 or a control character must be rejected with its line number. Invalid UTF-8 in a comment is
+// tolerated.
 func TestParseRefusesOtherEncodings(t *testing.T) {
 	for text, want := range map[string]string{
 		"# M\xfcnchen\nstart larry\nlarry> read M\xdc": "x.park:3: a letter here is not in UTF-8",

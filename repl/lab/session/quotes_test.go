@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// unquoteCommands must remove only the quotes that 0.5.0 didn't print, marked here with « and ».
+// Release 0.5.0 didn't quote commands in its messages. unquoteCommands must remove those quotes, written here as « and
+// », and no others.
 func TestUnquoteCommands(t *testing.T) {
 	now := strings.NewReplacer("«", `"`, "»", `"`)
 	old := strings.NewReplacer("«", "", "»", "")

@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// checkAnswer returns nil if text meets the expectations, in its current or an earlier wording.
+// checkAnswer returns nil if text meets the expectations, either as it is or as an earlier release worded it.
 func checkAnswer(t *testing.T, text string, expected ...string) error {
 	t.Helper()
 	var all []expectation
@@ -27,7 +27,6 @@ func checkAnswer(t *testing.T, text string, expected ...string) error {
 	return err
 }
 
-// wordingOf returns an answer as the given release worded it.
 func wordingOf(version, answer string) string {
 	return earlierAnswers(answer)[slices.IndexFunc(releases(), func(r *release) bool { return r.version == version })]
 }
@@ -199,7 +198,8 @@ func TestErrorFieldOfEarlierRelease(t *testing.T) {
 	}
 }
 
-// Translating to an old wording must not revive a false statement that a release printed, or rewrite a plate.
+// Answers are translated into earlier wordings so that old sessions still pass. The translation must not make a false
+// expectation match, or rewrite a plate that resembles a message.
 func TestOldWordsChangeNoFact(t *testing.T) {
 	const incomplete = "the history of gary is incomplete"
 	for _, c := range [][2]string{
@@ -234,7 +234,8 @@ func TestOldWordsChangeNoFact(t *testing.T) {
 	}
 }
 
-// Several expectations in one release's wording must match together. A mismatch must show the answer in its current wording.
+// An answer must be able to meet several expectations in an earlier release's wording. If one fails, the error must
+// quote the answer in its current wording.
 func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 	const answer = "kept: no promise of crdt was broken\n lost   none   the nodes have all 2 acknowledged changes\n capacity   kept   at most 2 of 9 spaces taken\n"
 	if err := checkAnswer(t, answer, "lost none 2 acknowledged changes accounted for", "capacity kept 2 of 9 at most", "kept"); err != nil {
@@ -258,7 +259,7 @@ func TestRewordingsAreInOrder(t *testing.T) {
 	}
 }
 
-// An update must replace old wording, even though it still passes.
+// An expectation in an earlier release's wording still passes, but --update must rewrite it anyway.
 func TestUpdateReplacesOldWords(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, new(strings.Builder))
@@ -272,8 +273,8 @@ func TestUpdateReplacesOldWords(t *testing.T) {
 	}
 }
 
-// Current answers must translate back to what 0.5.0 printed. These are hard to provoke; the everyday ones are in
-// scripts/e2e/testdata/releases/813d7b5c/mistakes.park.
+// Current answers must translate back to what 0.5.0 printed. This covers messages that are hard to provoke;
+// scripts/e2e/testdata/releases/813d7b5c/mistakes.park covers the common ones.
 func TestMessagesOfRelease050(t *testing.T) {
 	const (
 		lost      = "this lot has lost its majority: gary and moe exited, and 2 of 3 voters must agree; "
@@ -318,7 +319,8 @@ func TestAdviceOfRelease050(t *testing.T) {
 	}
 }
 
-// A 0.4.0 session may expect a refusal verbatim, without the advice that later versions append.
+// Translating a refusal back to 0.4.0 must remove the advice that later releases append, because an old session may
+// expect the exact text.
 func TestRefusalsOfRelease040(t *testing.T) {
 	const (
 		ended   = "this lot cannot go on, because gary ended, and 2 of 2 voters must agree; the others can open a new lot after larry quits"
@@ -337,8 +339,8 @@ func TestRefusalsOfRelease040(t *testing.T) {
 	}
 }
 
-// Up to 0.4.0, only a node with a disk listed the voters it was waiting for. An old expectation must match with or
-// without that list.
+// Up to 0.4.0, a refusal listed the missing voters only if the node ran with --data. Expectations from that time must
+// match whether or not they include the list.
 func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	const (
 		tooFew = "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree"
@@ -372,7 +374,6 @@ func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	}
 }
 
-// Current answers must translate back to what 0.6.0 printed.
 func TestMessagesOfRelease060(t *testing.T) {
 	for _, c := range [][2]string{
 		{"crdt promises that all nodes agree in the end, and that no acknowledged change is lost while a node that has it survives.",

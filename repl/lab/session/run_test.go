@@ -16,7 +16,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-// testConfig returns a Config whose nodes are fakes, run from this test binary.
+// testConfig returns a Config that runs this test binary as fake nodes.
 func testConfig(t *testing.T, out io.Writer) Config {
 	t.Helper()
 	if testing.Short() {
@@ -50,7 +50,8 @@ func playScript(ctx context.Context, t *testing.T, cfg Config, text string) Repo
 	return r
 }
 
-// Commands at different nodes must not share a millisecond, or the earlier of two concurrent changes could win.
+// Consecutive commands at different nodes must run in different milliseconds. Otherwise their changes could get the
+// same timestamp, and the earlier one might win.
 func TestCommandsKeepTheirOrder(t *testing.T) {
 	var answers []time.Time
 	cfg := testConfig(t, io.Discard)
@@ -152,7 +153,8 @@ larry> gates # all
 	}
 }
 
-// Under Raft, and only then, "raft:" lines must replace the other expectations and decide whether the command may fail.
+// Under Raft, a command's "raft:" expectations must replace its other ones and decide whether it may fail. Under the
+// CRDT ledger, they must be ignored.
 func TestExpectationsUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = `start larry
@@ -184,7 +186,8 @@ larry> gates
 	}
 }
 
-// Under Raft, the part of a paragraph from "raft:" on must replace the lines above it.
+// A paragraph of prose may end with an alternative that starts with "raft:". Under Raft only the alternative must be
+// shown, and otherwise only the lines above it.
 func TestProseUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = "# Title\n\n# Each side\n# goes on.\n# raft: One side\n# stops.\nstart larry\n# The end.\n"
@@ -319,7 +322,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// The player must retry "read" if it prints "no answer from" where "same on" is expected, but not for other mismatches.
+// On a busy machine, "read" may print "no answer from" a peer that is merely slow. The player must retry if the session
+// expects "same on", but not after other mismatches.
 func TestReadWithLateDigest(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	for _, c := range []struct {
@@ -401,7 +405,7 @@ func TestNodesAreIsolated(t *testing.T) {
 	cfg := testConfig(t, &out)
 	cfg.Env = append(cfg.Env, "PARKING_JOIN=elsewhere:1", "PARKING_RUNTIME_DIR=/elsewhere", "OTHER=1")
 	r := playScript(t.Context(), t, cfg, "start larry\nlarry> status\n mode -rw------- \n env OTHER=1\n env PARKING_RUNTIME_DIR="+cfg.Temp+" ...")
-	if r.Err == nil { // the real path continues with a random subdirectory
+	if r.Err == nil { // cfg.Temp is only a prefix of the printed path
 		t.Error("an expectation matched part of a word")
 	}
 	if got := out.String(); strings.Contains(got, "elsewhere") || !strings.Contains(got, "env PARKING_RUNTIME_DIR="+filepath.Join(cfg.Temp, "parking-")) {
@@ -412,7 +416,6 @@ func TestNodesAreIsolated(t *testing.T) {
 	}
 }
 
-// A triggerWriter calls trigger once its output contains text.
 type triggerWriter struct {
 	bytes.Buffer
 	text    string
@@ -474,7 +477,7 @@ func TestInvalidConfig(t *testing.T) {
 	}
 }
 
-// A command at a paused node must resume it, or the step would time out.
+// If a step's node is paused, the player must resume it, or the step would time out.
 func TestCommandResumesPausedNode(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, io.Discard)

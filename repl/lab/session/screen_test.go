@@ -47,7 +47,7 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// Pause must be told how many characters there are to read, excluding spaces and colour codes.
+// The Pause callback must receive the number of characters shown since the last pause, excluding spaces and colour codes.
 func TestPauseForReaders(t *testing.T) {
 	var letters []int
 	s := &Screen{Out: new(bytes.Buffer), Pause: func(_ context.Context, n int) { letters = append(letters, n) }}
@@ -151,7 +151,7 @@ func TestClockOfRecording(t *testing.T) {
 		}
 		tr := &Screen{Out: new(bytes.Buffer), Pace: time.Minute, Record: rec}
 		tr.Next = func(context.Context) error { time.Sleep(time.Hour); return nil } // time spent waiting for a key isn't recorded
-		_ = tr.Show(t.Context(), Scene{Prose: "Ü"})                                 // appears at 2 s, since the recording has its own pace
+		_ = tr.Show(t.Context(), Scene{Prose: "Ü"})                                 // recorded at 2 s, per RecordConfig.Pace
 		_ = tr.Show(t.Context(), Scene{Command: "ab"})
 		time.Sleep(time.Second) // time spent running a command is recorded
 		_ = tr.Show(t.Context(), Scene{Answer: "über\n"})
@@ -176,8 +176,8 @@ func TestClockOfRecording(t *testing.T) {
 	})
 }
 
-// The screen must not wait for the audience before "await", because that would distort the time it reports. The
-// exception is after a failed step.
+// "await" reports how long it took, so the screen must start it without pausing for the audience, unless the previous
+// step failed.
 func TestAwaitFollowsAtOnce(t *testing.T) {
 	var waits []string
 	s := &Screen{Out: io.Discard}

@@ -42,8 +42,8 @@ func TestTalkInSlides(t *testing.T) {
 	}
 }
 
-// The opening "start" must move ahead of the text that precedes it, and a prediction must get its own slide even if it
-// offers no choices.
+// The opening "start" must move up to follow the title, so that the first slide has nodes to show. A prediction must
+// get its own slide even if it offers no choices.
 func TestLessonInSlides(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\nOne.\n\nTwo:\n\n- three\n\n> **Predict.** Four?\n\n```parking\n# Five.\nstart a\na> read\n```\n\n"+
 		"> **Result.** Six.\n\n## Seven\n\nEight.\n\n```parking\n# Nine.\na> spaces\n```\n\nTen.\n"))
@@ -56,7 +56,7 @@ func TestLessonInSlides(t *testing.T) {
 	}
 }
 
-// Answering a prediction must play its steps without another wait.
+// Once the reader has answered a prediction, the steps after it must play without another key press.
 func TestStepsFollowPrediction(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\n> **Predict.** One?\n\n"+
 		"```parking\nstart a\na> heal\na> await converged\na> read\n```\n\n> **Result.** Two.\n\n```parking\na> spaces\n```\n"))
@@ -69,7 +69,7 @@ func TestStepsFollowPrediction(t *testing.T) {
 	}
 }
 
-// A lesson must group consecutive steps that have no text between them, whereas a talk waits before each.
+// In a lesson, one key press must play all the steps up to the next text. In a talk, they must wait for separate presses.
 func TestStepsOfLessonPlayTogether(t *testing.T) {
 	const steps = "start a b\na> heal\na> await converged\n\nkill b\na> read\n# One.\na> await members 1\na> gates\na> spaces\n"
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\n```parking\n"+steps+"```\n\nTwo.\n\n```parking\na> status\n```\n"))

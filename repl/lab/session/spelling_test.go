@@ -24,7 +24,7 @@ func TestExpectationsAsEditorsSaveThem(t *testing.T) {
 
 		"MU 1":                        false,
 		"m\u00fc 1":                   false,
-		"O'B":                         false, // a different plate
+		"O'B":                         false, // a different plate from O’B
 		".code = “absent”":            false,
 		".vehicles.1.plate = \"O'B\"": false,
 	} {

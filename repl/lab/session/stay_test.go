@@ -20,7 +20,6 @@ func namesOf(nodes []*process.Node) string {
 	return strings.Join(names, " ")
 }
 
-// openPlayer returns a Player that the caller must close.
 func openPlayer(t *testing.T, script string) *Player {
 	t.Helper()
 	s, err := Parse("test.park", strings.NewReader(script))
@@ -65,7 +64,7 @@ func TestRestartInGroup(t *testing.T) {
 	}
 	g, ctx := p.Group, t.Context()
 	old := g.Find("larry")
-	for range 2 { // first with larry running, then with it stopped
+	for range 2 { // restart larry while it's running, then after it has stopped
 		if err := g.Restart(ctx, "larry"); err != nil {
 			t.Fatal(err)
 		}

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A subject comment must determine what the live page hides, in lessons and other pages alike. A lesson may list the
-// hidden parts explicitly instead.
+// A <!-- subject: ... --> comment in any Markdown file must select which parts of the live page are hidden. A lesson
+// may list them in <!-- hide: ... --> instead.
 func TestSubjects(t *testing.T) {
 	const steps = "\n\n```parking\nstart larry\n```\n"
 	for comment, want := range map[string][2]string{

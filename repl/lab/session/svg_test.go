@@ -104,7 +104,7 @@ func TestRecordReplacesOnlyRecordings(t *testing.T) {
 		"":             true,
 		string(glance): true,
 		`{"version":2,"width":100,"height":30,"timestamp":1,"title":"T","env":{}}` + "\n": true,
-		`{"version": 2, "width": 80, "height": 24, "timestamp": 1, "env": {}}` + "\n":     false, // from asciinema itself
+		`{"version": 2, "width": 80, "height": 24, "timestamp": 1, "env": {}}` + "\n":     false, // written by asciinema, not parking
 		"<svg xmlns=\"http://www.w3.org/2000/svg\"><path/></svg>":                         false,
 		"Dear Harry": false,
 	} {

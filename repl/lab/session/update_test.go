@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// updateScript returns script with its first command's expectations updated to match the answer text.
+// updateScript returns script as --update would rewrite it if its first command answered with text.
 func updateScript(t *testing.T, script, text string) string {
 	t.Helper()
 	s, err := Parse("x.park", strings.NewReader(script))
@@ -100,7 +100,8 @@ func TestUpdatePage(t *testing.T) {
 	}
 }
 
-// An update must keep the HTML comment's closing --> at the end, and never introduce another.
+// When --update rewrites expectations inside an HTML comment, the closing --> must stay at the end, and any --> in the
+// answer must not close the comment early.
 func TestUpdateComment(t *testing.T) {
 	const before = "<!--parking\nstart a\na> read\n"
 	for _, c := range []struct{ old, answer, want string }{
@@ -164,8 +165,8 @@ func TestSave(t *testing.T) {
 	}
 }
 
-// Under Raft, an update must change only "raft:" lines, because the others apply to the CRDT ledger too. The exception
-// is a session that selects Raft itself.
+// Under Raft, --update must change only "raft:" lines, because the others apply to the CRDT ledger too. If the session
+// itself selects Raft, any expectation may change.
 func TestUpdateUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, new(strings.Builder))

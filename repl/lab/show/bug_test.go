@@ -14,7 +14,6 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// wordPatch makes newClone's program print "buggy".
 const wordPatch = `--- a/cmd/parking/word.go
 +++ b/cmd/parking/word.go
 @@ -1,3 +1,3 @@
@@ -24,7 +23,6 @@ const wordPatch = `--- a/cmd/parking/word.go
 +const word = "buggy"
 `
 
-// renamePatch does the same, but also moves the word to another file.
 const renamePatch = `diff --git a/cmd/parking/word.go b/cmd/parking/moved.go
 rename from cmd/parking/word.go
 rename to cmd/parking/moved.go
@@ -37,7 +35,7 @@ rename to cmd/parking/moved.go
 +const word = "buggy"
 `
 
-// newClone writes a miniature of parking's source to root. Its program prints "clean".
+// newClone writes a tiny stand-in for parking's repository to root. Its program prints "clean", or "buggy" once patched.
 func newClone(t *testing.T, root string) {
 	t.Helper()
 	testkit.NeedsCommand(t, "git", exec.Command("git", "version"))
@@ -135,7 +133,7 @@ func TestBuildWithBugInAnyClone(t *testing.T) {
 			for _, name := range []string{"HOME", "GOPATH", "GOMODCACHE"} {
 				t.Setenv(name, "")
 			}
-			t.Setenv("GOTOOLCHAIN", "local") // another toolchain would be in the module cache
+			t.Setenv("GOTOOLCHAIN", "local") // any other toolchain would need the module cache
 			return root
 		}},
 		{"exported GOOS and GOARCH", func(t *testing.T, _, root string) string {

@@ -10,8 +10,8 @@ import (
 	"github.com/creack/pty"
 )
 
-// A presentation clicker must be able to advance, and to review earlier steps. Keys that arrive together must play only
-// one step.
+// A presentation clicker's PageDown must play the next step, and its PageUp must show the previous one again. Pasted
+// text must play only one step.
 func TestClickerPlaysSteps(t *testing.T) {
 	keyboard, tty, err := pty.Open()
 	testkit.Needs(t, "a pseudo-terminal", err)

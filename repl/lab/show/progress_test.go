@@ -131,8 +131,8 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 	}
 }
 
-// A saved step number is meaningless if the lesson has changed, or an older release didn't record its length. The
-// lesson must start over.
+// A lesson must start over if its number of steps has changed or wasn't saved, because the saved position may point
+// somewhere else.
 func TestProgressInAnotherText(t *testing.T) {
 	of := session.Lessons()[0]
 	for _, p := range []lessonProgress{{Steps: 5}, {Steps: 500}, {Steps: 5, Of: of.Steps() + 1}} {
@@ -180,7 +180,7 @@ func TestListOfLessons(t *testing.T) {
 	}
 }
 
-// All commands in a group must be shown before the key press that plays them.
+// If one key press plays several commands, the terminal must list them all beforehand.
 func TestTerminalAnnouncesGroup(t *testing.T) {
 	var out strings.Builder
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
@@ -195,7 +195,7 @@ func TestTerminalAnnouncesGroup(t *testing.T) {
 	}
 }
 
-// Quitting at a question must save the position before its steps, so that it's asked again.
+// If the reader quits at a question, the saved position must not move past it, so that it's asked again.
 func TestLessonStopsAtQuestion(t *testing.T) {
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}, startedSteps: 5}
 	l.connect(&session.Screen{Out: io.Discard}, func() {}, nil)
@@ -214,7 +214,7 @@ func TestLessonEndsWithExercise(t *testing.T) {
 	l.Answer = "start a\na> read\n   0 of 100\n\nkill a\n"
 	p := new(slides.Presentation)
 	l.connect(&session.Screen{Out: &out}, func() {}, p)
-	// Both blocks must be ready to paste into a session.
+	// The example and the start of the answer must be printed without extra indentation, ready to paste into a session.
 	const want = "Exercise\n\nTry this:\n\na> read\n   0 of 100\n\nTo check your answer, run:  learn 1 FILE\n" +
 		"Keep all steps in that file. Start the file like this:\n\nstart a\na> read\n   0 of 100\n\n"
 	if _, err := l.finish(true); err != nil || !strings.HasPrefix(out.String(), want) || p.Task != l.Task {
@@ -222,12 +222,11 @@ func TestLessonEndsWithExercise(t *testing.T) {
 	}
 }
 
-// On a full disk, the progress saved so far must survive.
 func TestProgressOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lessons.json", func(path string) error {
 		p := &progress{path: path, Lessons: make(map[int]lessonProgress)}
 		if err := p.update(1, func(l *lessonProgress) { l.Done = true }); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // err only mentions the temporary file
+			return fmt.Errorf("%s: %w", path, err) // TestWriter requires the path, but err names a temporary file
 		}
 		return nil
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)

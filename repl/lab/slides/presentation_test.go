@@ -10,7 +10,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// A lesson must be playable from the page alone, without a terminal.
+// A lesson must be playable from the live page alone, without a terminal.
 func TestViewerPlaysLesson(t *testing.T) {
 	p := New(&session.Script{IsLesson: true}, new(watch.Hub))
 	// read returns the current slide once it's waiting for the viewer.
@@ -80,7 +80,6 @@ func TestViewerPlaysLesson(t *testing.T) {
 	}
 }
 
-// A lesson must end with its exercise, unless it stopped early.
 func TestEndOfLesson(t *testing.T) {
 	for err, want := range map[error]string{nil: "<p>Try it.</p>\n", session.ErrCastChanged: ""} {
 		p := New(&session.Script{IsLesson: true}, new(watch.Hub))

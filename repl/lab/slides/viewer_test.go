@@ -44,7 +44,7 @@ func TestSkipToEachHeading(t *testing.T) {
 				if s := skipTo(shown - 1); s.Heading == heading {
 					t.Errorf("%s: %q begins before slide %d", l.File, heading, shown)
 				}
-				for _, to := range []int{shown, shown, 1} { // skipping in place or backwards must do nothing
+				for _, to := range []int{shown, shown, 1} { // the second and third skips must do nothing
 					if s := skipTo(to); s.Heading != heading || s.Shown != shown || !s.Waits {
 						t.Errorf("%s: want %q on slide %d, but a skip to %d gives %+v", l.File, heading, shown, to, s)
 					}

@@ -22,7 +22,7 @@ func (p *page) goOn() (last *watch.Slide, slides int) {
 	}
 }
 
-// If the learner kills a node, the lesson must stop rather than keep describing it.
+// If the learner kills a node that the lesson needs, the lesson must stop rather than describe a node that is gone.
 func TestLessonStopsAfterKill(t *testing.T) {
 	inTab(t, Setup{Lesson: 1}, func(p *page) {
 		p.await("the first slide", func(e reported) bool { return e.Slide != nil && e.Slide.Waits })

@@ -15,7 +15,7 @@ func (p *page) arrivals(m reported) []reported {
 	return p.find(func(e reported) bool { return e.ID == m.ID && e.State == "arrived" })
 }
 
-// If the user drops every packet that carries a change to harry, it must arrive only by a pull.
+// If the user drops every packet that pushes a change to harry, harry must get the change only by pulling it.
 func TestLostPacketsNeverArrive(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		began := float64(now()) - 1
@@ -52,7 +52,7 @@ func TestArrowBeginsAtSender(t *testing.T) {
 	})
 }
 
-// A dropped push must be neither counted nor forwarded.
+// If a push to harry is dropped, "spread" must not count it as a copy that harry received, and harry must not forward it.
 func TestLostPushIsNoCopy(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want("larry> link larry>harry drop pushes", "ok")
@@ -68,7 +68,7 @@ func TestLostPushIsNoCopy(t *testing.T) {
 	})
 }
 
-// A gate request travels over TCP, so it must still arrive once it's released or retransmitted.
+// A gate request travels over TCP, so holding or dropping it must only delay it until it's released or retransmitted.
 func TestHeldAndLostRequests(t *testing.T) {
 	for _, action := range []string{"hold", "lose"} {
 		t.Run(action, func(t *testing.T) {

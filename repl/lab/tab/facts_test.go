@@ -9,10 +9,11 @@ import (
 	"unicode"
 )
 
-// This file is an oracle that judges text by its facts alone: numbers, names and outcomes. A line is false if no single
-// row of the answer contains all its facts.
+// This file is the oracle for TestFalseExpectationsFail. It reduces text to facts: numbers, node names and outcomes. An
+// expectation is false if no single row of the answer contains all its facts.
 
-// outcomes lists groups of mutually exclusive outcomes. Each entry gives the wordings from all releases, separated by |.
+// outcomes lists groups of mutually exclusive outcomes. Each string is one outcome, with its wordings in different
+// releases separated by |.
 var outcomes = [][]string{
 	{"ran on two nodes|had two owners", "ran on up to 3 nodes", "ran on no node|no owner", "no gate has run",
 		"each gate always ran on one node|each had one owner throughout"},
@@ -42,7 +43,6 @@ var (
 		re.Longest()
 		return re
 	}()
-	// gateRange matches a leading range such as 1-4, and captures its start.
 	gateRange = regexp.MustCompile(`^(\d+)-\d+`)
 )
 
@@ -69,7 +69,7 @@ func factsOf(line string) map[string]int {
 	return count
 }
 
-// facts holds the fact counts for each row of an answer.
+// facts counts how often each fact appears in each row of an answer.
 type facts []map[string]int
 
 func readFacts(answer string) (all facts) {
@@ -77,14 +77,14 @@ func readFacts(answer string) (all facts) {
 		has, words := factsOf(row), make(map[string]int)
 		for _, w := range strings.FieldsFunc(row, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 			words[w]++
-			has[w] = max(has[w], words[w]) // a line may quote just part of an outcome
+			has[w] = max(has[w], words[w]) // an expectation may quote just part of an outcome
 		}
 		all = append(all, has)
 	}
 	return all
 }
 
-// refute reports whether no single row supports all of line's facts.
+// refute reports whether line is false, meaning that no single row contains all its facts.
 func (all facts) refute(line string) bool {
 	stated := factsOf(gateRange.ReplaceAllString(strings.TrimSpace(line), "$1"))
 	return !slices.ContainsFunc(all, func(has map[string]int) bool {
@@ -97,8 +97,8 @@ func (all facts) refute(line string) bool {
 	})
 }
 
-// changeOneFact yields variants of line with one fact altered, along with that fact's kind. Each comes both whole and
-// trimmed to the words around the change.
+// changeOneFact yields variants of line with one fact altered, along with that fact's kind. It yields each variant
+// twice: as a whole line, and as just the altered fact and the word before it.
 func changeOneFact(line string) iter.Seq2[string, string] {
 	line = strings.Join(strings.Fields(line), " ")
 	return func(yield func(kind, changed string) bool) {

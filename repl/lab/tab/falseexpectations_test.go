@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A false expectation must never pass. This tests package session against real answers, recorded from the project's
-// sessions. The oracle in facts_test.go, which shares no code with the player, decides what is false.
+// The session player must never accept a false expectation. The test records real answers from the project's sessions and
+// tries false expectations on each. The oracle in facts_test.go, which shares no code with the player, decides what is false.
 func TestFalseExpectationsFail(t *testing.T) {
 	t.Parallel()
 	if testkit.Race {
@@ -47,7 +47,7 @@ func TestFalseExpectationsFail(t *testing.T) {
 				t.Errorf("%s: a wrong %s passes: %s\n%s", a.file, kind, expectation, a.text)
 			}
 		}
-		// The true lines are the answer's own rows, plus any session's expectations that it meets.
+		// Collect true expectations to falsify: the answer's own rows, and any from other sessions that it meets.
 		truths := strings.Split(strings.TrimSpace(a.text), "\n")
 		for _, e := range expected[a.command] {
 			if facts.refute(e) {
@@ -83,7 +83,7 @@ func TestFalseExpectationsFail(t *testing.T) {
 // timing matches the times and hashes that vary between equivalent answers.
 var timing = regexp.MustCompile(`\d\d:\d\d:[\d.+]+|\b[\d.]+ ?m?s\b|\b[0-9a-f]{4}\b|\b[0-9a-f]{16}\b`)
 
-// A claim pairs a true field expectation with false variants, which have a wrong value or a misspelt path.
+// A claim pairs a true expectation about a JSON field with false variants, which have a wrong value or a misspelt path.
 type claim struct {
 	truth string
 	lies  []string

@@ -28,9 +28,9 @@ import (
 
 var faultSeeds = flag.Int("faults.seeds", 0, "number of seeds for TestFaultsAgree, with up to 30 nodes (0: a few small ones)")
 
-// The links actually in force, a page opened afterwards and a replay of the story must all agree on the history of
-// faults. The test injects and heals random faults among nodes with awkward names. After each step, a vehicle enters as
-// a mark at which to compare them.
+// A live page opened later and a replay of the story must both reproduce the faults that were really in force. The test
+// injects and heals random faults among nodes with awkward names. After each step it admits a vehicle, which marks a
+// moment at which to compare the links.
 func TestFaultsAgree(t *testing.T) {
 	t.Parallel()
 	seeds, maxSize := 10, 8
@@ -70,7 +70,7 @@ func checkFaultsAgree(t *testing.T, r *rand.Rand, names []string) {
 		}
 		p := n.find(pick(r, names...))
 		time.Sleep(50 * time.Millisecond)
-		typeLine(t, p, "heal") // forces the page to rely on history
+		typeLine(t, p, "heal") // so that the page can only learn of the faults from history
 		typeLine(t, p, fmt.Sprintf("await converged %d nodes 1m", len(names)))
 
 		if diff := cmp.Diff(original.drawn(), readPast(t, p.node.Hub(), len(original))); diff != "" {
@@ -105,7 +105,7 @@ func withNodes(t *testing.T, f func(*testing.T, *nodes)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer time.Sleep(time.Minute) // lets memberlist's last probes expire
+		defer time.Sleep(time.Minute) // let memberlist's pending probes time out, or synctest panics
 		defer n.close()
 		f(t, n)
 	})
@@ -126,7 +126,7 @@ func drawNames(r *rand.Rand, count int) (names []string) {
 	return names
 }
 
-// runRandomStep injects or heals a fault at p, either at the prompt or as a Go program would.
+// runRandomStep injects or heals a random fault through p's prompt or its Go API.
 func runRandomStep(t *testing.T, r *rand.Rand, p *process, names []string) {
 	names = slices.Clone(names)
 	r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
@@ -196,10 +196,10 @@ type faultyLink struct {
 	IsKept bool
 }
 
-// marks holds the faulty links at each mark, by plate.
+// marks maps each marker vehicle's plate to the links that were faulty when it entered.
 type marks map[string]map[faultyLink]bool
 
-// drawn reduces m to what a page draws: cuts and delays.
+// drawn returns m with only the effects that the live page draws: cuts and delays.
 func (m marks) drawn() marks {
 	all := make(marks)
 	for plate, links := range m {
@@ -228,7 +228,7 @@ func linksInForce(t *testing.T, p *process) map[faultyLink]bool {
 	return links
 }
 
-// readPast opens a page and returns the links that it shows at the first count marks.
+// readPast reads hub's history as a newly opened page would, and returns the faulty links at the first count vehicle entries.
 func readPast(t *testing.T, hub *watch.Hub, count int) marks {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()

@@ -27,7 +27,7 @@ func playSimulated(t *testing.T, ledger string, lines ...string) (report session
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer time.Sleep(time.Minute) // lets memberlist's last probes expire
+		defer time.Sleep(time.Minute) // let memberlist's pending probes time out, or synctest panics
 		defer stop()
 		opt := session.DefaultOptions()
 		opt.Show = session.ShowNothing
@@ -96,7 +96,7 @@ func TestStartDoesNotWaitInVain(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		session string
-		limit   time.Duration // virtual time
+		limit   time.Duration // in virtual time
 	}{
 		"alone":        {"start ann", time.Second},
 		"cut off":      {"start ann ben cid\nann> isolate cid --keep\nrestart cid", 5 * time.Second},

@@ -44,7 +44,6 @@ func (a recorded) Shell(name string) *repl.Shell                     { return &r
 func (a recorded) Running() []string                                 { return nil }
 func (a recorded) Check() error                                      { return nil }
 
-// meets reports whether the player accepts this answer for the expectation.
 func (a recorded) meets(t *testing.T, expectation string) bool {
 	script, err := session.Parse("x.park", strings.NewReader("start a\na> status\n   "+expectation))
 	if err != nil {
@@ -75,7 +74,7 @@ func (r recorder) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 		repl.WriteFailure(err, opt, &text, &text)
 		repl.WriteFailure(err, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
-	if line.Name() != "resume" && json.Valid(document.Bytes()) { // the player resumes nodes in another goroutine
+	if line.Name() != "resume" && json.Valid(document.Bytes()) { // "resume" runs in another goroutine, so appending would race
 		*r.answers = append(*r.answers, recorded{command: line.Name(), text: text.String(), document: document.String()})
 	}
 	return err
@@ -89,7 +88,6 @@ func glob(patterns ...string) (files []string) {
 	return files
 }
 
-// expectedWords matches a command and its indented expectations.
 var expectedWords = regexp.MustCompile(`(?m)^!? ?[a-z0-9-]+> (.*)\n((?:  +.*\n)+)`)
 
 // readExpectations returns the text expectations in files, keyed by command name.
@@ -114,8 +112,8 @@ func readExpectations(t *testing.T, files []string) map[string][]string {
 	return expected
 }
 
-// record plays a session in virtual time and returns its answers. Sessions outside testdata are allowed to fail
-// partway, since a tab can't do everything.
+// record plays a session in virtual time and returns its answers. Sessions outside testdata may fail partway, since the
+// simulated nodes don't support every feature.
 func record(t *testing.T, file string) (answers []recorded) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -133,7 +131,7 @@ func record(t *testing.T, file string) (answers []recorded) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer time.Sleep(15 * time.Second) // lets memberlist's last probes expire
+		defer time.Sleep(15 * time.Second) // let memberlist's pending probes time out, or synctest panics
 		defer nodes.close()
 		opt := session.DefaultOptions()
 		opt.AnyAnswer, opt.Show = true, func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }

@@ -10,8 +10,8 @@ import (
 	"parking/repl/lab/session"
 )
 
-// If ann leaves before ben can take over its gates, they stay unowned, because a Raft group that has shrunk to one
-// voter rejects all writes. The verdict must not count that as a broken promise.
+// If ann leaves before ben takes over ann's gates, those gates stay unowned, because a Raft group that has shrunk to
+// one voter rejects all writes. The verdict must not count that as a broken promise.
 func TestVerdictOfLoneVoter(t *testing.T) {
 	script, err := session.Parse("x.park", strings.NewReader("start ann ben\nstop ann\nben> await members 1\nben> verdict\n"))
 	if err != nil {
@@ -23,7 +23,7 @@ func TestVerdictOfLoneVoter(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer time.Sleep(15 * time.Second) // lets memberlist's last probes expire
+			defer time.Sleep(15 * time.Second) // let memberlist's pending probes time out, or synctest panics
 			defer stop()
 			opt := session.DefaultOptions()
 			opt.Show = session.ShowNothing
