@@ -89,7 +89,7 @@ func TestHistorySearch(t *testing.T) {
 	s.send("none")
 	s.waitBottom("larry> none",
 		"            none  search: no match in the history")
-	s.send("\r") // runs nothing
+	s.send("\r") // no match, so Enter runs nothing
 	s.waitBottom("larry> none")
 	s.checkNoReport("exec none")
 	s.send("\x03")
@@ -231,7 +231,6 @@ func TestResize(t *testing.T) {
 	s.waitReport("exec " + line)
 }
 
-// The prompt must survive windows that are too narrow for it.
 func TestNarrowestWindow(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	s.send("say o")
@@ -249,7 +248,6 @@ func TestNarrowestWindow(t *testing.T) {
 	s.waitReturn(context.Canceled)
 }
 
-// The prompt must survive a very long line.
 func TestLongestLine(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	for range 20 {

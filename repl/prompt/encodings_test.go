@@ -27,7 +27,7 @@ func TestKeyEncodings(t *testing.T) {
 	}
 }
 
-// No byte after Esc may cause Enter to be swallowed.
+// Enter must never be swallowed as part of an escape sequence, whichever byte follows Esc.
 func TestEnterEndsEverySequence(t *testing.T) {
 	for c := range 256 {
 		var tok tokenizer
@@ -37,7 +37,8 @@ func TestEnterEndsEverySequence(t *testing.T) {
 	}
 }
 
-// Some keys look like the start of an escape sequence. After a pause, the prompt must accept text again.
+// Some keys send what looks like the start of an escape sequence. If the rest never arrives, the prompt must time out
+// and accept text again.
 func TestUnfinishedSequenceExpires(t *testing.T) {
 	r, w, err := os.Pipe()
 	must(t, err)
@@ -56,7 +57,8 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 	}
 }
 
-// A partial sequence, which a slow link may have split, must get a longer timeout than a key that may be complete.
+// A slow link can split an escape sequence, so the prompt must wait longer after a clearly unfinished one than after
+// bytes that could be a whole key, such as Esc.
 func TestPatienceForSequences(t *testing.T) {
 	for start, isSequence := range map[string]bool{"\x1b": false, "\x1b_": false, "\x1b[": true, "\x1bO": true, "\x1b]11;rgb": true} {
 		var tokens tokenizer

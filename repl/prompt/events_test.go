@@ -25,7 +25,7 @@ func TestEventsAboveHalfTypedLine(t *testing.T) {
 }
 
 func TestEventsAboveWrappedLine(t *testing.T) {
-	for _, n := range []int{50, 53, 54, 120} { // 53 characters and the prompt fill a row
+	for _, n := range []int{50, 53, 54, 120} { // the prompt plus 53 characters exactly fills a row
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			s := startHelper(t, 16, 60, "")
 			line := strings.Repeat("0123456789", 20)[:n]
@@ -47,7 +47,6 @@ func TestEventsAboveWrappedLine(t *testing.T) {
 	}
 }
 
-// wrap splits a line into rows of cols columns.
 func wrap(line string, cols int) (rows []string) {
 	for len(line) > cols {
 		rows, line = append(rows, line[:cols]), line[cols:]
@@ -124,7 +123,7 @@ func TestEventsDuringCommand(t *testing.T) {
 	s.waitReturn(errQuit)
 }
 
-// Run must neither block the sender of events nor hang when the terminal stops reading.
+// If the terminal stops reading output, adding events must not block, and Run must still return when cancelled.
 func TestStuckTerminal(t *testing.T) {
 	t.Run("reads on", func(t *testing.T) {
 		s := startHelper(t, 16, 300, "")

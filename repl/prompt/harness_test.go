@@ -37,7 +37,6 @@ type terminalTest struct {
 	readLock sync.Mutex // held to stall readTerminal
 }
 
-// startHelper starts a helper process in a window of the given size, and waits for its prompt.
 func startHelper(t *testing.T, rows, cols uint16, mode string) *terminalTest {
 	t.Helper()
 	t.Parallel()
@@ -130,7 +129,7 @@ func withoutPendin(m unix.Termios) unix.Termios {
 	return m
 }
 
-// stopReading stalls the terminal until resume is called.
+// stopReading stops consuming the helper's output, like a stalled terminal, until resume is called.
 func (s *terminalTest) stopReading() (resume func()) {
 	s.readLock.Lock()
 	resume = sync.OnceFunc(s.readLock.Unlock)
@@ -138,7 +137,6 @@ func (s *terminalTest) stopReading() (resume func()) {
 	return resume
 }
 
-// readTerminal feeds the helper's output to the emulator until the helper exits.
 func (s *terminalTest) readTerminal() {
 	buf := make([]byte, 1024)
 	for {
@@ -197,7 +195,6 @@ func (s *terminalTest) waitRow(text string, column int) {
 	})
 }
 
-// waitPrompt waits for an empty prompt.
 func (s *terminalTest) waitPrompt() {
 	s.t.Helper()
 	s.waitRow("larry>", 7)
@@ -224,7 +221,6 @@ func (s *terminalTest) waitReport(want string) {
 	s.wait("report "+want, func() bool { return slices.Contains(s.reports, want) })
 }
 
-// checkNoReport fails the test if any report so far starts with prefix.
 func (s *terminalTest) checkNoReport(prefix string) {
 	s.t.Helper()
 	s.mu.Lock()
@@ -256,15 +252,15 @@ func (s *terminalTest) send(keys string) {
 	must(s.t, err)
 }
 
-// order sends the helper an instruction on a pipe, bypassing the terminal. executeOrders lists them.
+// order sends the helper an instruction on a pipe, bypassing the terminal. See executeOrders for the instructions.
 func (s *terminalTest) order(format string, args ...any) {
 	s.t.Helper()
 	_, err := fmt.Fprintf(s.orders, format+"\n", args...)
 	must(s.t, err)
 }
 
-// resize resizes the window and waits for the redraw. Otherwise the next resize could land in the middle of it, and the
-// prompt would erase the wrong rows.
+// resize resizes the window and waits for the redraw. A second resize in the middle of a redraw would make the prompt
+// erase the wrong rows.
 func (s *terminalTest) resize(rows, cols int) {
 	s.t.Helper()
 	shown := 0

@@ -20,7 +20,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// If helperEnv is set, the test binary runs as the helper process.
 const helperEnv = "PROMPT_TEST_HELPER"
 
 func TestMain(m *testing.M) {
@@ -72,14 +71,13 @@ func helper(mode string) (code int) {
 	}
 	others := goleak.IgnoreCurrent()
 	err = run(ctx, cfg, out)
-	// A terminal that is gone has no modes to compare.
+	// If the terminal has been closed, its modes can't be read, so count them as restored.
 	after, gone := unix.IoctlGetTermios(0, getTermios)
 	restored := gone != nil || withoutPendin(*before) == withoutPendin(*after)
 	out.printf("return %v, restored %v, leak %v", err, restored, goleak.Find(others))
 	return 0
 }
 
-// run is like Run, but recovers from a panic and reports it to the test.
 func run(ctx context.Context, cfg Config, out *reporter) error {
 	defer func() {
 		if p := recover(); p != nil {

@@ -71,7 +71,7 @@ func FuzzTokenizer(f *testing.F) {
 		f.Add(seed, 3)
 	}
 	f.Fuzz(func(t *testing.T, in string, cut int) {
-		// Tab and "\r" are excluded because their meaning does depend on the split.
+		// Remove Tab and "\r", because how they are tokenized depends on what else arrives in the same read.
 		in = strings.NewReplacer("\t", "", "\r", "").Replace(in)
 		if len(in) > maxControlString || cut < 0 || cut > len(in) {
 			return

@@ -12,8 +12,8 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// A terminal wraps a wide character early if only one column is left. After any edit, the line must look as if it had
-// been printed in one go.
+// A terminal moves a wide character to the next row if only one column is left. After any edit, the prompt must wrap
+// the line exactly as the terminal would if it were printed in one go.
 func TestWideCharactersAtTheEdge(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -58,7 +58,7 @@ func TestWideCharactersAtTheEdge(t *testing.T) {
 	s.waitReport("exec " + string(line))
 }
 
-// placeOf returns the column and row where a terminal would put next after printing text.
+// placeOf prints text and then next on an emulated terminal, and returns the column and row where next begins.
 func placeOf(text, next string, cols int) (x, y int) {
 	v := newVT(12, cols)
 	v.write([]byte(text + next))

@@ -46,7 +46,7 @@ func TestCtrlCCancelsCommand(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	s.send("wait\r")
 	s.waitBottom("larry> wait", "waiting")
-	s.send("say lost\r") // must be discarded, like the rest of a paste
+	s.send("say lost\r") // typeahead, which Ctrl-C must discard
 	s.send("\x03")
 	s.waitRows("larry> wait", "waiting", "cancelled", "larry>")
 	s.waitPrompt()
@@ -55,8 +55,8 @@ func TestCtrlCCancelsCommand(t *testing.T) {
 	s.checkNoReport("exec say lost")
 }
 
-// Ctrl-C must cancel a command that is just starting, whether it arrives as a key or a signal. The random delays
-// produce both.
+// Ctrl-C must cancel a command that is just starting. Depending on whether the terminal has switched modes yet, it
+// arrives as a byte or as SIGINT; the random delays cover both.
 func TestCtrlCAsCommandBegins(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -162,7 +162,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("exit: %v", err)
 	}
 	s.wait("end of bracketed paste", func() bool { return !s.vt.paste && !s.vt.hidden })
-	s.waitRows("larry> gate") // without the menu
+	s.waitRows("larry> gate") // the completion menu must be gone
 	if modes(t, s.pty) != s.before {
 		t.Error("the modes were not restored")
 	}

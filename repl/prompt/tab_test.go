@@ -32,7 +32,7 @@ func TestTabReplacesWord(t *testing.T) {
 		{"pick track-en\t", "pick track_entry "},
 		{"pick KILL_\t", "pick kill-node "},
 		{"pick 東\t", "pick 東京 "},
-		{"pick SU\t", "pick sub/"}, // a directory, so the word may continue
+		{"pick SU\t", "pick sub/"}, // a directory, so Tab adds no space
 		{"pick sub/\t", "pick sub/"},
 		{"pick m\t", `pick "MÜ `},
 		{"pick ub\t", `pick "Ub 1"`}, // the common prefix is too short, so Tab selects the first entry
@@ -89,7 +89,7 @@ func TestTabKeepsLine(t *testing.T) {
 	})
 }
 
-// Selecting an entry must leave the text around the word alone.
+// Selecting a completion from the menu must leave the rest of the line alone.
 func TestMenuReplacesWord(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -39,7 +39,7 @@ func TestLongestRecallableLine(t *testing.T) {
 	}
 }
 
-// Tab must extend a word to the entries' common prefix, unless that would lose what the user typed.
+// Tab must extend a word to the common prefix of its completions, unless that would lose what the user typed.
 func TestReplacementOfWord(t *testing.T) {
 	for _, c := range []struct {
 		word, entries, want string // entries is |-separated; want is "" for no replacement
@@ -77,7 +77,7 @@ func TestReplacementOfWord(t *testing.T) {
 	}
 }
 
-// The cursor belongs where the next character will appear, and a wide one doesn't fit in the last column.
+// The cursor must be where the next character will appear, which is the next row if a wide character doesn't fit.
 func TestPlaceOfCursor(t *testing.T) {
 	for _, c := range []struct {
 		before, rest string
@@ -93,7 +93,7 @@ func TestPlaceOfCursor(t *testing.T) {
 	}
 }
 
-// Truncated text must fill the width and keep its padding.
+// Truncated menu text must exactly fill the width and keep its surrounding spaces.
 func TestShortenMenuText(t *testing.T) {
 	for _, c := range []struct {
 		text  string

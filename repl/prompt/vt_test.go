@@ -137,7 +137,7 @@ func (v *vt) control(params string, final byte) {
 			}
 			return
 		}
-		if v.x == 0 && v.y == 0 { // like tmux, push the erased text into scrollback
+		if v.x == 0 && v.y == 0 { // like tmux, move a fully erased screen into scrollback
 			v.top += v.rows
 			v.fill()
 			return
@@ -262,10 +262,8 @@ func rowText(l vtLine) string {
 	return strings.TrimRight(b.String(), " ")
 }
 
-// allRows returns the scrollback and the screen, without trailing blank rows.
 func (v *vt) allRows() []string { return trimRows(v.lines) }
 
-// screenRows is like allRows, without the scrollback.
 func (v *vt) screenRows() []string { return trimRows(v.lines[v.top:]) }
 
 func trimRows(lines []vtLine) []string {
