@@ -37,14 +37,15 @@ func TestExpandFindsWhatUsersMean(t *testing.T) {
 		"$HOME/lots":         "home/lots",
 		"srv/$USER/${place}": "srv/larry/there",
 
-		// These are taken literally.
+		// Expand must leave these unchanged.
 		"larry's lots": "larry's lots",
 		`my "lots"`:    `my "lots"`,
 		"a$b,c:d #1":   "a$b,c:d #1",
 		"~lot.json":    "~lot.json",
 		"srv/~":        "srv/~",
 
-		// These exist, and may hold data from an earlier release that took the names literally.
+		// These directories exist, so Expand must leave them unchanged: an earlier release took such names literally
+		// and may have stored data there.
 		"“old”":        "“old”",
 		"$OLD/lots":    "$OLD/lots",
 		`odd\dir/lots`: `odd\dir/lots`,

@@ -107,7 +107,8 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 	}
 }
 
-// PARKING_UI holds a node's page address, but must also work as the boolean --ui of "demo", "learn" and "compare".
+// PARKING_UI normally holds the address of a node's live page, but "demo", "learn" and "compare" have a boolean --ui.
+// They must accept the variable too, and ignore an address.
 func TestUIVariableAsSwitch(t *testing.T) {
 	for _, byDefault := range []bool{false, true} {
 		load := func(value string) (bool, error) {

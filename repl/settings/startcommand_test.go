@@ -31,7 +31,7 @@ func TestStartCommandAvoidsPortConflicts(t *testing.T) {
 	}
 }
 
-// The command for another machine must include the cookie only if the user passed it as a flag.
+// The suggested command for joining from another machine must reveal the cookie only if the user passed it as a flag.
 func TestInvitation(t *testing.T) {
 	at := netip.MustParseAddrPort("192.168.1.5:7946")
 	for _, c := range []struct {
