@@ -26,11 +26,11 @@ type world struct {
 	procs    []*proc // including dead ones
 	network  network
 	known    map[[2]int]time.Time // when each process discovers each peer
-	slow     time.Duration        // maximum discovery delay
+	slow     time.Duration        // upper bound on how long a process takes to discover a peer
 	history  []operation
 	trace    []string
 	hasDisks bool          // whether new processes get a disk
-	syncTime time.Duration // a sync takes 50 to 100% of this
+	syncTime time.Duration // each fsync takes between half and all of this time
 	onStop   func(*proc)   // called when a member stops with an error; if nil, the test fails
 }
 
@@ -41,13 +41,13 @@ type proc struct {
 	state    *testState
 	disk     *testDisk // nil if diskless
 	isDead   bool
-	isEnding bool // asked to leave
+	isEnding bool // the process has been asked to leave
 	pauses   int  // number of overlapping pauses in effect
 	pausedAt time.Time
 	resumed  time.Time // when the last pause ended
 	missed   []Input   // inputs queued during a pause
 	wakeAt   time.Time
-	peers    string // the last peer list it was given, formatted
+	peers    string // the peer list it was last given, kept as text to detect changes
 }
 
 type event struct {
@@ -176,7 +176,6 @@ func (w *world) startWith(disk *testDisk) *proc {
 	return p
 }
 
-// startGroup starts count processes and waits for them to form one group.
 func (w *world) startGroup(count int) {
 	w.t.Helper()
 	for range count {
@@ -218,7 +217,7 @@ func (w *world) knows(p, o *proc) bool {
 	return !w.now.Before(w.known[pair])
 }
 
-// step feeds in to p, then sends the resulting messages, starts its disk writes and schedules its next wakeup.
+// step passes an input to p, then sends the resulting messages, starts its disk writes and schedules its next wakeup.
 func (w *world) step(p *proc, in Input) {
 	if p.isDead {
 		return
@@ -254,7 +253,7 @@ func (w *world) step(p *proc, in Input) {
 	}
 }
 
-// checkTail checks the log tail in p's status against its Raft storage.
+// checkTail checks that the latest log entries in p's status match those in its Raft storage.
 func (w *world) checkTail(p *proc) {
 	tail := p.status().Tail()
 	first, _ := p.storage.FirstIndex()

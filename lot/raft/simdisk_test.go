@@ -16,8 +16,8 @@ type testDisk struct {
 	syncing      int // number of additional records covered by the sync in progress
 	maxRecords   int // record count at which NeedsSnapshot returns true
 	isCompacting bool
-	failsIn      int  // if positive, the nth sync from now fails
-	isBusy       bool // saves are in flight; tests set it to hang the disk
+	failsIn      int  // if positive, counts down the syncs, and the one that reaches 0 fails
+	isBusy       bool // a write is in progress; tests set this to simulate a hung disk
 }
 
 // write performs p's pending saves. The records are appended immediately, but aren't durable until the simulated sync

@@ -40,7 +40,8 @@ func TestSlowLinks(t *testing.T) {
 	})
 }
 
-// This is TestRounds with latencies of up to 400 ms. Every process must accept a write at the end.
+// The history must stay linearizable under random faults, as in TestRounds, even with latencies of up to 400 ms. Every
+// process must accept a write at the end.
 func TestSlowRounds(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.network = randomNetwork(w.rng)
@@ -57,7 +58,8 @@ func TestSlowRounds(t *testing.T) {
 	})
 }
 
-// With syncs of up to a second, overlapping requests must all succeed, and replacing a dead leader must take only one term.
+// Even if an fsync takes up to a second, overlapping requests must all succeed, and a dead leader must be replaced in a
+// single election.
 func TestSlowDisks(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.hasDisks, w.syncTime = true, []time.Duration{50, 300, 1000}[w.rng.IntN(3)]*time.Millisecond
@@ -90,7 +92,8 @@ func TestSlowDisks(t *testing.T) {
 	})
 }
 
-// If a voter's disk hangs, a write through it must promptly fail with ErrUnknown, and the others must stay available.
+// If a voter's disk hangs, a write submitted to that voter must promptly fail with ErrUnknown. The other voters must
+// stay available.
 func TestHangingDisk(t *testing.T) {
 	playWithDisks(t, 6, func(w *world) {
 		w.startGroup(3)

@@ -57,7 +57,7 @@ func TestTwoGroups(t *testing.T) {
 		cut(-1)
 		for _, p := range younger {
 			w.kill(p)
-			again := w.start() // with its empty log, it must not yield to the younger group
+			again := w.start() // its log is empty, but it must still choose the older group
 			w.runUntil(3*time.Second, "the restarted process in the older group", func() bool { return again.state.plates["2"] })
 		}
 		w.runUntil(10*time.Second, "one group of all", w.isOneGroup)
@@ -89,8 +89,8 @@ func TestLargerSideGoesOn(t *testing.T) {
 	})
 }
 
-// open mimics the opening of a new lot. Whenever p leads a group that hasn't applied any command yet, it submits one
-// that doesn't count as a user's change.
+// open mimics the bootstrap of a new lot. Whenever p leads a group that hasn't applied any command yet, p submits
+// "!open", which doesn't count as a user's change.
 func (w *world) open(p *proc) {
 	if p.leader == p.id && p.milestones.isEstablished && !p.milestones.hasAppliedBatch {
 		w.step(p, Input{Writes: []*Write{{Command: []byte("!open"), Answer: func(any, error) {}}}})
@@ -114,8 +114,8 @@ func TestYoungerGroupDissolves(t *testing.T) {
 	})
 }
 
-// A user's write can be in the log, but not yet applied, when the leader meets an older group and proposes to dissolve
-// its own. The write comes first, so it must succeed and cancel the dissolution.
+// A leader that meets an older group proposes to dissolve its own, unless it has applied a user's write. If such a
+// write is already in the log but not yet applied, the write must succeed and cancel the dissolution.
 func TestChangeWhileGroupDissolves(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// testState is a toy state machine: a lot with testSpaces spaces.
+// testState is a toy parking lot. The command "+A" admits plate A, and "-A" removes it.
 type testState struct{ plates map[string]bool }
 
 const testSpaces = 5

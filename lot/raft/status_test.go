@@ -15,8 +15,8 @@ func commandsIn(batches []Batch) (all []string) {
 	return all
 }
 
-// An isolated leader's status must show its write as uncommitted, and after the heal as replaced. The other members'
-// statuses must show the votes of the election that deposed it.
+// An isolated leader's status must show its write as uncommitted and, once the partition heals, as replaced. The other
+// members' statuses must show how they voted in electing the new leader.
 func TestStatus(t *testing.T) {
 	w := newWorld(t, 1)
 	for range 3 {
