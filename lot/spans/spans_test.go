@@ -36,7 +36,7 @@ func difference(s Set, want mapSet) string {
 	}
 	beyond := uint64(len(want)) - top
 	if want[0] && top > 0 {
-		beyond = uint64(len(want)) // Max ignores a span that starts at 0
+		beyond = uint64(len(want)) // if the set contains 0, Max is 0 and Cloud is the whole set
 		top = 0
 	}
 	if s.Max() != top || s.Last() != last || s.Size() != uint64(len(want)) || s.Cloud().Size() != beyond {
