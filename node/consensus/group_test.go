@@ -60,7 +60,7 @@ func (*memberList) Deaths() <-chan member.Death    { return nil }
 type groupNode struct {
 	*Ledger
 	host  *simnet.Host
-	end   func() // stops the process and waits for it
+	end   func() // stops the node and waits for it to exit
 	feed  *news.Follower
 	reads atomic.Int32 // number of news.Read events
 
@@ -94,7 +94,7 @@ type group struct {
 	members *memberList // the list given to newly started nodes
 	keys    *cookie.Keys
 	started int
-	nodes   map[string]*groupNode // running processes, by node name
+	nodes   map[string]*groupNode
 }
 
 func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
@@ -106,7 +106,7 @@ func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 		}
 		g := &group{t: t, network: simnet.New(1, time.Millisecond), members: new(memberList), keys: keys, nodes: make(map[string]*groupNode)}
 		defer func() { // deferred, because synctest waits for all goroutines even after t.Fatal
-			for _, n := range g.nodes { // connections can't close across a cut
+			for _, n := range g.nodes { // heal first, because connections can't close across a partition
 				for _, o := range g.nodes {
 					g.network.Heal(n.host, o.host)
 				}
@@ -120,14 +120,14 @@ func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 	})
 }
 
-// An endpoint is one process's attachment to the group's network.
+// An endpoint holds what one process needs to talk to the others: its simulated host, certificate and Config.
 type endpoint struct {
 	Config
 	host        *simnet.Host
 	certificate *cookie.Certificate
 	ctx         context.Context // cancelled when the process stops
 	running     sync.WaitGroup
-	end         func() // stops the process and waits for it
+	end         func() // stops the process and waits for it to exit
 }
 
 // connect creates an endpoint for a new incarnation of the named node and adds it to the member list.
@@ -219,7 +219,6 @@ func (g *group) refresh() {
 	}
 }
 
-// awaitQuorum waits until every running node accepts requests.
 func (g *group) awaitQuorum() {
 	g.t.Helper()
 	testkit.Await(g.t, "quorum", func() bool {
@@ -255,7 +254,7 @@ func entry(plate string) lot.Request {
 	return lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(plate), Gate: 12}}}
 }
 
-// Each time a node is cut off, it must refuse writes while the majority stays available. After each heal, it must have
+// A node that is cut off must refuse writes while the majority stays available. Once reconnected, it must catch up on
 // every acknowledged write.
 func TestNodesAreCutOffInTurn(t *testing.T) {
 	withGroup(t, func(t *testing.T, network *simnet.Network, nodes []*groupNode, _ func()) {

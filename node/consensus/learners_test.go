@@ -9,13 +9,13 @@ import (
 	"parking/lot/raft"
 )
 
-// A node periodically resends its description. Every voter must get it each time, but only a few learners do, so they
-// must take turns evenly.
+// A node periodically resends its self-description (a raft.Peer) to every voter, but only to a few learners at a time.
+// Over several rounds, all learners must receive it equally often.
 func TestLearnersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const learners, rounds = 4 * learnersPerInterval, 12
 		voters := []raft.ID{1, 2, 3, 4, 5}
-		n := newTransport(Config{}) // it has no ID, so it won't send anything
+		n := newTransport(Config{}) // this transport has no Raft ID, so it won't send anything
 		for id := range raft.ID(len(voters) + learners) {
 			n.nodes[fmt.Sprint(id)] = &peerNode{peer: raft.Peer{ID: id + 1}}
 		}

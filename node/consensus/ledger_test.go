@@ -19,8 +19,8 @@ import (
 	"parking/node/member"
 )
 
-// The group must stay available as each node in turn dies or leaves and is restarted, and each new process must receive
-// the whole lot. Survivors must announce a new leader exactly once, and only if the old one went away.
+// The group must stay available as each node in turn dies or leaves and is restarted, and each new process must receive the
+// whole lot. The survivors must announce a new leader once if the stopped node was the leader, and otherwise not at all.
 func TestNodesRestartAgainAndAgain(t *testing.T) {
 	inGroup(t, func(t *testing.T, g *group) {
 		all := []string{"gary", "harry", "larry"}
@@ -132,8 +132,8 @@ func TestEachProblem(t *testing.T) {
 		check("two dead", "", "this lot has lost its majority: gary and harry exited, and 2 of 3 voters must agree; "+
 			`type "save FILE" to keep larry's copy ("read --stale" shows it)`)
 
-		// Every version of the live page splits this message at "; " and quotes the two commands itself, so they must
-		// arrive unquoted.
+		// Every version of the live page splits this message at "; " and adds its own quotes around the two commands,
+		// so the node must send them unquoted.
 		const forPages = "must agree; type save FILE to keep larry's copy (read --stale shows it)"
 		if got := larry.Group().Problem; strings.Contains(got, `"`) || !strings.Contains(got, forPages) {
 			t.Errorf("live pages get the problem %q, want %q and no double quotes", got, forPages)
@@ -207,8 +207,8 @@ func TestLoadManyVehicles(t *testing.T) {
 	})
 }
 
-// Merge must wait for the log to deliver the changes in a gate's receipt, and fail with lot.Unknown if they never come.
-// CatchUp must emit a Read event.
+// Under Raft, only the log may change a replica. Merge must therefore wait for the log to deliver the changes in a
+// gate's reply, and fail with lot.Unknown if they never arrive. The test also checks that CatchUp emits a Read event.
 func TestMergeWaitsForLog(t *testing.T) {
 	withGroup(t, func(t *testing.T, _ *simnet.Network, nodes []*groupNode, _ func()) {
 		for i := range 5 {
@@ -312,8 +312,8 @@ func TestTwoLots(t *testing.T) {
 	}
 }
 
-// A member that hasn't been heard from might already be in a group. Whether Serf lists it as alive or failed, the
-// others must not bootstrap until it is known to be dead.
+// A member that has never answered might already belong to a Raft group. The other nodes must not bootstrap a second
+// group until they know that the member is dead, even if Serf lists it as failed.
 func TestNoGroupBesideUnheardMember(t *testing.T) {
 	for _, status := range []member.Status{member.Alive, member.Failed} {
 		inGroup(t, func(t *testing.T, g *group) {

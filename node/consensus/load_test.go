@@ -13,8 +13,8 @@ import (
 
 func TestLoadRepeatsUnansweredRequests(t *testing.T) {
 	type outcome struct {
-		refusal error // the state machine's result
-		err     error // why the group didn't answer
+		refusal error // the state machine's reason for refusing the vehicle
+		err     error // Raft's error, if the request got no answer
 	}
 	present, full, lost := outcome{refusal: lot.Refuse(lot.Present, "present")}, outcome{refusal: lot.Refuse(lot.Full, "full")}, outcome{err: raft.ErrUnknown}
 	for name, c := range map[string]struct {

@@ -37,7 +37,8 @@ func TestEncodingOfRequest(t *testing.T) {
 	}
 }
 
-// A node may learn of its own committed change only from a snapshot. It must not discard that change as forged.
+// A node can receive one of its own changes in a snapshot without ever having applied it. The node must accept that
+// change rather than reject it as forged.
 func TestSnapshotWithOwnChange(t *testing.T) {
 	a, b := newMachine(larry), newMachine(gary)
 	a.Apply(0, encodeRequest(gary, time.Now(), lot.Request{Settings: []lot.Setting{{Name: "gates", Value: 2}}}))
@@ -58,8 +59,8 @@ func TestDecodeRefusesInvalidRequest(t *testing.T) {
 	}
 }
 
-// A group that no user has changed may be dissolved, so a user's change must be recognized even when mixed in with
-// others. Initial settings and automatic claims must not count.
+// A Raft group can be dissolved as long as no user has changed its lot, so IsFromUser must spot a user's change
+// anywhere in a request. Initial settings and automatic gate claims must not count.
 func TestIsFromUser(t *testing.T) {
 	claim := func(reason string) lot.GateClaim {
 		return lot.GateClaim{Gate: 1, Claim: lot.Claim{Host: larry, Epoch: 1, Reason: reason}}
@@ -87,8 +88,8 @@ func TestIsFromUser(t *testing.T) {
 	}
 }
 
-// Each time a replica is restored from a snapshot, it must behave exactly like the original from then on. A snapshot
-// must capture the state when it was taken, not when it was encoded, and a malformed one must change nothing.
+// A replica restored from a snapshot must behave exactly like the original. A snapshot must hold the state from when it
+// was taken, even if it is encoded later. Restoring a malformed snapshot must change nothing.
 func TestSnapshotsKeepWholeState(t *testing.T) {
 	clock := time.UnixMilli(1_800_000_000_000)
 	a, b := newMachine(larry), newMachine(gary)

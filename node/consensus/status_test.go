@@ -21,8 +21,8 @@ func TestErrorNamesSlowLink(t *testing.T) {
 	}
 }
 
-// The explanation for a missing quorum must take both sets of voters into account during a joint configuration. It must
-// not claim that there are too few nodes when a majority is reachable.
+// The error for a missing quorum must count both the old and the new voters during joint consensus. It must not say
+// that there are too few nodes when a majority is reachable.
 func TestRefusalCountsVoters(t *testing.T) {
 	l := &Ledger{Config: Config{Self: lot.Host{Node: "larry"}}, loop: new(raft.Loop)}
 	l.transport = newTransport(l.Config)

@@ -12,8 +12,8 @@ import (
 	"parking/node/event/news"
 )
 
-// A change to any field of a peer's self-description must be stored and produce an updated peer list, even if that peer
-// isn't listed as alive yet.
+// When any field of a peer's self-description changes, storeDescription must store it and return the list of live
+// peers. This applies even if that peer isn't listed as alive yet.
 func TestEachFieldOfDescription(t *testing.T) {
 	for _, isAlive := range []bool{true, false} {
 		n := newTransport(Config{})
@@ -70,8 +70,8 @@ func TestEachFieldOfDescription(t *testing.T) {
 	}
 }
 
-// A description can arrive after its sender has died. It must not make the member count as alive again unless the
-// member has a disk, and so can restart.
+// A member's self-description can arrive after the member has died. The member must still count as exited, unless it
+// has a disk from which it could have restarted.
 func TestDescriptionOfEndedMember(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		n := newTransport(Config{})
@@ -100,7 +100,8 @@ func TestEachFieldOfFrame(t *testing.T) {
 	}
 }
 
-// If a node without a lot sees several, it must point the user to a peer in the oldest one, and always to the same peer.
+// If a node without a lot can see several lots, it must point the user to a peer in the oldest one, and always to the
+// same peer.
 func TestKeeperHasOldestLot(t *testing.T) {
 	n := newTransport(Config{})
 	if got := n.peerInOtherGroup(); got != "" {
