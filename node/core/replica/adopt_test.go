@@ -10,8 +10,8 @@ import (
 	"parking/node/event"
 )
 
-// A node that started alone must adopt the cluster's settings and claims when it joins, even if its clock is ahead. It
-// must keep settings made by its user, and its claims to gates that nobody else runs.
+// A node that started alone must adopt the cluster's settings and gate claims when it joins, even if its clock is
+// ahead. It must keep any setting that its user changed, and its claims to gates that nobody else runs.
 func TestNodeAdoptsCluster(t *testing.T) {
 	for _, ahead := range []time.Duration{-time.Hour, 0, time.Hour} {
 		now := func() time.Time { return time.Now().Add(ahead) }
@@ -31,7 +31,7 @@ func TestNodeAdoptsCluster(t *testing.T) {
 			return r
 		}
 		other := lot.Host{Node: "moe", Incarnation: 3}
-		for range 2 { // the second round must not overwrite the settings
+		for range 2 { // bootstrapping a second time must change nothing
 			found(larry, 256, 7)
 			found(gary, 12, 50)
 		}
@@ -70,7 +70,8 @@ func TestNodeAdoptsCluster(t *testing.T) {
 	}
 }
 
-// A claim must be ignored unless its epoch is higher than the current one, and an initial setting must not overwrite a value.
+// A gate claim must be ignored unless its epoch is higher than the current claim's. An initial setting must not
+// overwrite an existing value.
 func TestOldClaimsAreIgnored(t *testing.T) {
 	l, _ := newTestLedger("larry")
 	for i, c := range []struct {

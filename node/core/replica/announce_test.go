@@ -25,7 +25,7 @@ func found(l *Store, gates, spaces int) {
 	}})
 }
 
-// Applied events must carry the details of each change, and match between the node that made it and one that merged it.
+// Applied events must carry the details of each change, both on the node that made the change and on a node that merged it.
 func TestEachFieldOfChangeIsAnnounced(t *testing.T) {
 	larry, larrys := newTestLedger("larry")
 	gary, garys := newTestLedger("gary")
@@ -33,7 +33,7 @@ func TestEachFieldOfChangeIsAnnounced(t *testing.T) {
 	for i, bus := range []*event.Bus{larrys, garys} {
 		bus.Applied.Attach(func(a event.Applied) {
 			for _, c := range a.Changes {
-				c.Supersedes = slices.Clone(c.Supersedes) // only valid until the listener returns
+				c.Supersedes = slices.Clone(c.Supersedes) // the original slice is valid only during this call
 				got[i] = append(got[i], c)
 			}
 			if a.Spaces.Taken > 1 || a.Digest == ([16]byte{}) || a.Way.IsLocal() != (i == 0) {

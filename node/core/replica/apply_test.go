@@ -10,7 +10,8 @@ import (
 	"parking/node/event"
 )
 
-// A node that was frozen while another claimed its gate resumes with a stale epoch. Apply must fence off its vehicles.
+// If a node is frozen while another takes over its gate, it resumes with a stale epoch. Apply must refuse the vehicles
+// that it then tries to admit.
 func TestOldEpochChangesNothing(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 2}
 	l := New(gary, crdt.DefaultLog, time.Now, event.NewBus(gary))

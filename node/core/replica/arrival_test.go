@@ -13,8 +13,8 @@ import (
 	"parking/node/event"
 )
 
-// Merge must report how a message arrived and count its new, known and forged changes in a single Merged event, even if
-// it takes several steps to merge them.
+// Merge must emit one Merged event per message, even if it applies a large message in several steps. The event must say
+// how the message arrived and count its new, known and forged changes.
 func TestMessagesAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, way := range []event.Way{event.Gossip, event.Fanout, event.Pull, event.Answer} {

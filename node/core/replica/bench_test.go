@@ -10,7 +10,6 @@ import (
 	"parking/node/event"
 )
 
-// BenchmarkMerge measures the cost of merging a peer's mutation and announcing it on the bus.
 func BenchmarkMerge(b *testing.B) {
 	from := crdt.New(crdt.NewReplica("larry", 1), 1)
 	start := time.Unix(1_800_000_000, 0)

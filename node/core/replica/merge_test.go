@@ -10,8 +10,8 @@ import (
 	"parking/node/event"
 )
 
-// A state can advance the version without changing any vehicles, here because one entered and left again. Merging it
-// must still emit an event and wake anyone waiting for those changes.
+// A full state can hold new changes yet leave the vehicles as they were, here because one entered and left again.
+// Merging that state must still emit an event and wake anyone waiting for those changes.
 func TestMergeStateWithoutVehicles(t *testing.T) {
 	gary := crdt.New(crdt.NewReplica("gary", 1), 100)
 	gary.Enter(time.Now(), "ABC 1", 1)

@@ -24,8 +24,8 @@ type lotModel struct {
 	passed        map[lot.GateID]lot.Passed
 }
 
-// apply executes r atomically, or returns the index of the first refused movement and its code. A full lot always
-// refuses entries through a gate. If isStrict is set, it also refuses those that a user reports with "track_entry".
+// apply executes r atomically, or returns the index and error code of the first refused movement. A full lot always refuses
+// vehicles at a gate. If isStrict is set, as under Raft, it also refuses those that a user reports with "track_entry".
 func (m *lotModel) apply(r lot.Request, isStrict bool) (refused int, code lot.Code) {
 	in, passed := maps.Clone(m.in), maps.Clone(m.passed)
 	for i, v := range r.Movements {
@@ -61,7 +61,6 @@ func (m *lotModel) apply(r lot.Request, isStrict bool) (refused int, code lot.Co
 	return 0, ""
 }
 
-// randomRequest returns a request with up to four movements or, occasionally, new settings.
 func randomRequest(random *rand.Rand) (r lot.Request) {
 	if random.IntN(20) == 0 {
 		r.Settings = []lot.Setting{{Name: "gates", Value: 10 + random.IntN(4)}, {Name: "spaces", Value: 4 + random.IntN(5)}}
@@ -146,8 +145,8 @@ func TestRequestsEqualModel(t *testing.T) {
 	}
 }
 
-// A request for one vehicle must emit exactly one event, Applied or Refusal, that shows whether it came from a local or
-// a remote user. A refused batch must not emit a Refusal.
+// A request for one vehicle must emit one Applied event if it succeeds, or one Refusal if it fails. Both must show
+// whether the user was local or remote. A refused request for several vehicles must not emit a Refusal.
 func TestRequestsAreAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
 	found(l, 12, 1)
@@ -208,7 +207,7 @@ func TestRequestsAreAnnounced(t *testing.T) {
 	}
 }
 
-// Applied.Over must give the number of vehicles over capacity, but only when a change increases it.
+// Applied.Over must be the number of vehicles over capacity if the change increased that number, and 0 otherwise.
 func TestOverbookingIsAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
 	found(l, 12, 2)
@@ -328,8 +327,8 @@ func TestCallersWaitForChanges(t *testing.T) {
 	})
 }
 
-// A replica that loses its Raft group is emptied and then rebuilt from a copy of another. From then on, both must apply
-// requests identically, down to their clocks.
+// A replica that loses its Raft group is emptied and then rebuilt from another replica's state. From then on, the same
+// request must leave both with the same digest and logical clock.
 func TestReplicaBeginsAgain(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	gary, bus := newTestLedger("gary")
@@ -342,7 +341,7 @@ func TestReplicaBeginsAgain(t *testing.T) {
 	apply := func(step int, r lot.Request, replicas ...*Store) {
 		t.Helper()
 		for _, l := range replicas {
-			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // a small step sets the wall clock far back
+			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // a small step sets the wall clock back to 1970
 				t.Fatal(err)
 			}
 		}

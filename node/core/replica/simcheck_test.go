@@ -10,7 +10,6 @@ import (
 	"parking/lot/wire"
 )
 
-// checkReplica compares r's vehicles, registers and seen dots with the model.
 func (w *simWorld) checkReplica(r *simReplica) {
 	k, d := w.model, r.doc
 	taken, registers := 0, 0

@@ -91,7 +91,7 @@ func (w *simWorld) applyPlan(r *simReplica) (changed bool) {
 	return changed || len(plan.Claims) > 0
 }
 
-// move hands a random gate from r to another replica, which first pulls all of r's changes.
+// move tries to hand a random gate from r over to another replica, which first pulls all of r's changes.
 func (w *simWorld) move(r, to *simReplica) {
 	if to == r || to.down || !r.joined || !to.joined || w.blocked[r.index][to.index] || w.blocked[to.index][r.index] {
 		return
@@ -109,7 +109,7 @@ func (w *simWorld) move(r, to *simReplica) {
 		m := setClaim(to.doc, to.now(), g, next)
 		to.runs[g] = true
 		id := w.addClaim(to, m)
-		if w.chance(800) { // the reply usually gets back to the old owner
+		if w.chance(800) { // usually, the old owner receives the new claim in the reply
 			w.receive(r, id, opMove)
 		}
 	}

@@ -2,7 +2,7 @@ package replica
 
 import "slices"
 
-// endEpisode heals the network and checks that the replicas converge and the gates settle.
+// endEpisode heals the network, then checks that the replicas converge and that gates stop moving between them.
 func (w *simWorld) endEpisode() {
 	for _, r := range w.replicas {
 		if !r.down {
@@ -52,7 +52,6 @@ func (w *simWorld) endEpisode() {
 	w.checkGates(up)
 }
 
-// pullUntilEqual runs anti-entropy until all the replicas in up have the same digest.
 func (w *simWorld) pullUntilEqual(up []*simReplica) {
 	for round := 0; ; round++ {
 		same := true

@@ -40,8 +40,8 @@ func (w *simWorld) winner(r *simReplica, g lot.GateID) (best gates.Claim, ok boo
 	return best, ok
 }
 
-// checkGates checks that each gate runs on exactly one node, that all nodes agree which, and that they would agree on
-// the failover if a random node died.
+// checkGates checks that each gate runs on exactly one node and that all nodes agree on its owner. They must also agree
+// on where the gates would go if a random node died.
 func (w *simWorld) checkGates(up []*simReplica) {
 	total := gatesOf(up[0].doc)
 	for g := lot.GateID(1); g <= maxSimGates; g++ {
@@ -92,8 +92,8 @@ func (w *simWorld) checkGates(up []*simReplica) {
 	}
 }
 
-// checkPlacement returns the placement of the gates on alive. It checks that each orphan goes to a least loaded host,
-// and that Spread would balance the hosts to within one gate.
+// checkPlacement returns where r would place the gates if only the hosts in alive were up. It checks that each gate
+// without an owner goes to a host with the fewest gates, and that Spread would balance the hosts to within one gate.
 func (w *simWorld) checkPlacement(r *simReplica, total int, alive []gates.Host) map[lot.GateID]gates.Host {
 	held := gates.Holders(readSite(r.doc), gates.Live(r.view))
 	place := gates.Place(total, alive, held)

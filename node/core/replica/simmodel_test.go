@@ -8,8 +8,9 @@ import (
 	"parking/lot/crdt"
 )
 
-// simModel is a reference implementation of the CRDT. It holds every replica's mutations, so a replica's state is just the
-// seenSet of those it has received. A value is live if its mutation is in that set and nothing that supersedes it is.
+// simModel is a reference implementation of the CRDT. It holds every replica's mutations, so a replica's state is just
+// the set of mutations that it has received (a seenSet). A value is live if that set contains its mutation but none
+// that supersedes it.
 type simModel struct {
 	mutations  []modelMutation // indexed by ID
 	ids        map[crdt.Replica][]int32
@@ -18,13 +19,11 @@ type simModel struct {
 	values     [][]int32 // for each key, the IDs of the mutations that added a value
 }
 
-// modelKey identifies a plate or a register.
 type modelKey struct {
 	register bool
 	name     string
 }
 
-// modelMutation is a mutation, with the IDs of the mutations that supersede it.
 type modelMutation struct {
 	crdt.Mutation
 	key          int32
@@ -120,7 +119,7 @@ func (k *simModel) id(d crdt.Dot) (int32, bool) {
 	return all[d.Seq-1], true
 }
 
-// add records m as superseding the IDs in live, and returns its ID.
+// add stores m, marks the mutations in live as superseded by it, and returns m's ID.
 func (k *simModel) add(m crdt.Mutation, key int32, live []int32) int32 {
 	id := int32(len(k.mutations))
 	k.mutations = append(k.mutations, modelMutation{Mutation: m, key: key})
@@ -166,7 +165,7 @@ func (k *simModel) ranked(seen seenSet, key int32) []int32 {
 	return ids
 }
 
-// vehicle returns the vehicle that a replica must show for a plate after it has seen the mutations in seen.
+// vehicle returns the vehicle that a replica should show for a plate, given the mutations it has seen.
 func (k *simModel) vehicle(seen seenSet, key int32) (v lot.Vehicle, in bool) {
 	for i, id := range k.ranked(seen, key) {
 		m := &k.mutations[id]

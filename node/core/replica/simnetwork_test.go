@@ -6,7 +6,7 @@ import (
 	"parking/lot/crdt"
 )
 
-// receive joins mutation id into r's document and checks the outcome against the model.
+// receive merges the mutation with the given ID into r's document and checks the outcome against the model.
 func (w *simWorld) receive(r *simReplica, id int32, op simOp) {
 	w.join(r, id, w.model.mutations[id].Mutation, op)
 }
@@ -58,7 +58,6 @@ func (w *simWorld) losePacket() {
 	}
 }
 
-// pickPacket chooses the next packet according to config.order.
 func (w *simWorld) pickPacket() (i int, ok bool) {
 	n := len(w.packets)
 	switch {
@@ -101,7 +100,8 @@ func (w *simWorld) sendEvent(r *simReplica) {
 	}
 }
 
-// checkDecoded checks that m matches the original mutation with the given ID. An exit may have lost its plate.
+// checkDecoded checks that m matches the original mutation with the given ID. The encoding may omit the plate of an
+// exit that supersedes an entry.
 func (w *simWorld) checkDecoded(m *crdt.Mutation, id int32) {
 	was := &w.model.mutations[id]
 	if m.Dot != was.Dot || m.Kind != was.Kind || m.Stamp != was.Stamp || m.Gate != was.Gate || m.Wall != was.Wall ||

@@ -16,13 +16,12 @@ type simTransfer struct {
 	missing seenSet // mutations that have not arrived yet
 
 	state         *crdt.State
-	chunks        []*wire.StateChunk // the encoded state; if nil, next re-encodes it for each part
+	chunks        []*wire.StateChunk // the encoded state; if nil, it is encoded afresh for each part
 	seen          seenSet            // mutations in the state
 	stager        crdt.Stager
 	partsReceived int
 }
 
-// startTransfer begins a pull between two replicas, provided that they are connected and differ.
 func (w *simWorld) startTransfer(to, from *simReplica) {
 	if to == from || from.down || w.blocked[from.index][to.index] || w.blocked[to.index][from.index] || len(w.transfers) > 20 {
 		return
@@ -32,8 +31,9 @@ func (w *simWorld) startTransfer(to, from *simReplica) {
 	}
 }
 
-// newTransfer prepares to send what the receiver is missing, limited to the sender's own mutations if ownOnly is set.
-// It returns nil if the replicas are equal, or if the sender's log can't serve an ownOnly pull.
+// newTransfer prepares to send the mutations that the receiver is missing. If ownOnly is set, it sends only those that
+// the sender made itself. It returns nil if the replicas are equal, or if ownOnly is set and some of those mutations
+// have dropped out of the sender's log.
 func (w *simWorld) newTransfer(to, from *simReplica, ownOnly bool) *simTransfer {
 	same := to.seen.equal(from.seen)
 	if (to.doc.Digest() == from.doc.Digest()) != same {
@@ -100,7 +100,7 @@ func (w *simWorld) continueTransfer(i int, broken bool) {
 	t := w.transfers[i]
 	broken = broken || t.to.restarts != t.toRestarts || t.from.restarts != t.fromRestarts || t.to.down || t.from.down
 	if !broken && (w.blocked[t.from.index][t.to.index] || w.blocked[t.to.index][t.from.index]) {
-		if w.chance(900) { // the transfer usually just stalls
+		if w.chance(900) { // a partition usually stalls the transfer instead of aborting it
 			return
 		}
 		broken = true
@@ -154,7 +154,7 @@ func (t *simTransfer) next() (c *wire.StateChunk, last bool) {
 	return c, true
 }
 
-// joinState joins a fully staged state into the receiver's document.
+// joinState merges a full state into the receiver's document once all its parts have arrived.
 func (w *simWorld) joinState(t *simTransfer) {
 	s := t.stager.State()
 	if err := t.to.doc.CheckState(s); err != nil {

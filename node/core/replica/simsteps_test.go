@@ -8,7 +8,6 @@ import (
 	"parking/lot/crdt"
 )
 
-// simOp is the kind of a simulated step.
 type simOp uint8
 
 const (
@@ -181,8 +180,8 @@ func (w *simWorld) addMutation(r *simReplica, m crdt.Mutation) int32 {
 	return id
 }
 
-// makeChain builds a causal chain of mutations on one plate, usually hopping to another replica at each link, and then
-// delivers it to one replica in reverse.
+// makeChain makes several mutations of one plate, usually passing each to a random replica, which makes the next. It
+// then delivers them all to one replica in reverse order.
 func (w *simWorld) makeChain(r *simReplica) {
 	p := w.plate()
 	var ids []int32

@@ -33,7 +33,7 @@ type simWorld struct {
 	now       int64 // milliseconds since 1970
 	model     *simModel
 	replicas  []*simReplica
-	blocked   [][]bool // blocked[from][to] cuts that direction
+	blocked   [][]bool // blocked[from][to] means that traffic in that direction is cut
 	packets   []simPacket
 	transfers []*simTransfer
 	scratch   []int32
@@ -41,7 +41,6 @@ type simWorld struct {
 	opCounts [simOpCount]uint64
 }
 
-// episodeConfig holds an episode's randomly chosen parameters.
 type episodeConfig struct {
 	replicas, log, plates, steps int
 	exits                        int    // percentage of movements that are exits
@@ -59,12 +58,12 @@ type simReplica struct {
 	doc        *crdt.Document
 	seen       seenSet
 	restarts   int
-	lastStamp  crdt.Stamp // stamp of its latest mutation
+	lastStamp  crdt.Stamp
 	skewMillis int64
 	down       bool
-	joined     bool // has synced with the cluster or bootstrapped its own
+	joined     bool // has pulled from the cluster, or bootstrapped a lot alone
 	view       []gates.Member
-	runs       []bool // indexed by gate
+	runs       []bool // runs[g] is true if this node runs gate g
 }
 
 // simPacket is a mutation in flight.
@@ -159,7 +158,7 @@ func (w *simWorld) startEpisode() {
 		order:    w.rng.IntN(3),
 		weights:  simOpWeights,
 	}
-	if l.plates == 2 { // few plates mean long histories, which are slow to check
+	if l.plates == 2 { // with so few plates, each has a long history that is slow to check
 		l.steps /= 8
 	}
 	if w.chance(12) { // occasionally use a lot so large that its state takes many chunks

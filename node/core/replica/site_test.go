@@ -11,8 +11,8 @@ import (
 	"parking/node/event"
 )
 
-// When a setting is written concurrently, a user's value must beat an initial one. Between users the later write wins,
-// and between initial values the earlier.
+// When a setting is written concurrently, a user's value must beat an initial one. Of two users' values the later must
+// win, and of two initial values the earlier.
 func TestEffectiveSetting(t *testing.T) {
 	type write struct {
 		value     int
@@ -73,8 +73,8 @@ func TestGateCountsOfBothSidesAddUp(t *testing.T) {
 	}
 }
 
-// Another version of parking may write values that this one doesn't understand. They must be ignored in favour of their
-// valid siblings.
+// Another version of parking may write register values that this one doesn't understand. A replica must ignore them and
+// keep using the valid values that were written concurrently.
 func TestUnknownValuesAreLeftOut(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	if _, err := larry.Record(t.Context(), lot.Request{
@@ -89,7 +89,7 @@ func TestUnknownValuesAreLeftOut(t *testing.T) {
 		marshal(&wire.Setting{Value: lot.MaxSpaces + 1}), marshal(&wire.Setting{Value: -1}),
 	} {
 		for _, key := range []string{claimKey(12), keySpaces, keyGates, "new/12", countPrefix + "x/1"} {
-			other := crdt.New(crdt.NewReplica("gary", uint64(i+1)), 1) // hasn't seen larry's values, so both survive
+			other := crdt.New(crdt.NewReplica("gary", uint64(i+1)), 1) // a fresh replica, so its write doesn't supersede larry's
 			if err := larry.Merge([]crdt.Mutation{other.Set(time.Now(), key, value)}, Delivery{Way: event.Pull}); err != nil {
 				t.Fatal(err)
 			}
