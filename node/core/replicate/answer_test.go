@@ -28,8 +28,8 @@ func newAnswerer(log, vehicles int) *Replicator {
 	return r
 }
 
-// pull sends req to r, applies the response to d and returns how many messages it took. Unless the response says that d
-// is too far behind, d must then match r.
+// pull sends req to r, applies the response to d and returns the number of messages received. It fails the test if d
+// still differs from r, unless the response says that d needs a full state.
 func pull(t *testing.T, r *Replicator, d *crdt.Document, req *wire.PullRequest) (messages int, isBehind bool) {
 	t.Helper()
 	digest := d.Digest()
@@ -66,8 +66,8 @@ func pull(t *testing.T, r *Replicator, d *crdt.Document, req *wire.PullRequest) 
 	return messages, isBehind
 }
 
-// Every kind of pull must bring the caller up to date, or tell it that it needs a full state. A repeat must find
-// nothing new. If sending a message fails, Answer must stop immediately and return that error.
+// Every kind of pull must bring the caller up to date, or tell the caller that it needs a full state. A second pull
+// must then take at most one message. If sending a message fails, Answer must stop immediately and return that error.
 func TestAnswersAreComplete(t *testing.T) {
 	for _, c := range []struct {
 		name          string

@@ -8,7 +8,6 @@ import (
 	"parking/lot/wire/wireconnect"
 )
 
-// silentTransport never answers.
 type silentTransport struct{}
 
 func (silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -19,8 +18,8 @@ func (silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, r.Context().Err()
 }
 
-// Requested pulls from unresponsive peers can occupy every slot until they time out. They must not starve periodic
-// anti-entropy.
+// Only maxPulls on-demand pulls can run at once. Even if all of them are stuck on unresponsive peers, periodic
+// anti-entropy must keep running.
 func TestRegularPullsPassStuckOnes(t *testing.T) {
 	inMesh(t, maxPulls+2, func(c *Config) { c.Interval = 20 * time.Millisecond }, func(t *testing.T, m *mesh) {
 		m.lose(func(way string) bool { return way == "gossip" })

@@ -46,7 +46,6 @@ func (l *eventLog) add(format string, args ...any) {
 	l.all = append(l.all, fmt.Sprintf(format, args...))
 }
 
-// drain returns the events recorded since the last call.
 func (l *eventLog) drain() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,8 +72,8 @@ func (l *eventLog) listen(node string, bus *event.Bus) {
 	bus.Applied.Attach(func(e event.Applied) { l.add("%s applied %d by %v", node, len(e.Changes), e.Way) })
 }
 
-// Each delivery must emit its events exactly once, with the right counts, whether it comes by gossip, push or pull and
-// whether it is new, known, forged or malformed.
+// Each message must cause the expected events exactly once, with the right counts. The test covers gossip, pushes and
+// pulls, and changes that are new, known, forged or malformed.
 func TestDeltasAreAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var events eventLog
@@ -118,7 +117,7 @@ func TestDeltasAreAnnounced(t *testing.T) {
 		}
 		wantEvents("gossiped", "larry applied 1 by own", "moe applied 1 by gossip", "moe merged by gossip: 1 new, 0 known, 0 forged, some bytes")
 		moe.Open()
-		for i := range 200 { // more than the log holds
+		for i := range 200 { // overflow larry's log, so that moe needs a full state
 			enter(lot.Plate(fmt.Sprint(i)))
 		}
 		events.drain()

@@ -15,8 +15,8 @@ import (
 	"parking/node/event"
 )
 
-// FuzzEvent feeds arbitrary bytes to a replicator as a gossip event. The replica must reject mutations that claim to be
-// its own, and must be unchanged by an event that it rejects outright.
+// FuzzEvent feeds arbitrary bytes to a replicator as a gossip event. The replica must reject mutations forged in its
+// own name, and an event that is rejected as a whole must leave the replica unchanged.
 func FuzzEvent(f *testing.F) {
 	self, other := crdt.NewReplica("moe", 1), crdt.NewReplica("larry", 2)
 	theirs := crdt.New(other, crdt.DefaultLog)
@@ -38,7 +38,7 @@ func FuzzEvent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s := replica.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 		r := New(Config{Self: self.Node(), Interval: time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Log: slog.New(slog.DiscardHandler)}, s, new(event.Bus), &fakePeers{})
-		r.isGapTimerSet.Store(true) // so that no gap timer is started
+		r.isGapTimerSet.Store(true) // pretend that a check for missing mutations is pending, so that no timer starts
 		before := s.Digest()
 		_, err := r.receiveEvent(data)
 		if v := s.Version(); v.Max(self) != 0 {

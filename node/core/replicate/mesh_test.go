@@ -24,7 +24,6 @@ import (
 	"parking/node/event"
 )
 
-// errLost is returned for a push or call that the mesh drops.
 var errLost = errors.New("lost")
 
 // A mesh connects several replicators in memory, optionally dropping their messages.
@@ -35,7 +34,7 @@ type mesh struct {
 	isLost func(way string) bool // if nil, nothing is dropped
 }
 
-// lose makes the mesh drop a message whenever isLost returns true. Its argument is "gossip", "push" or "pull".
+// lose makes the mesh drop a message whenever isLost returns true. isLost is passed "gossip", "push" or "pull".
 func (m *mesh) lose(isLost func(way string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,7 +47,7 @@ func (m *mesh) loses(way string) bool {
 	return m.isLost != nil && m.isLost(way)
 }
 
-// A meshNode is a replicator in a mesh. It also provides that replicator's peers and gossip.
+// A meshNode is a replicator in a mesh. It doubles as that replicator's peer list and gossip transport.
 type meshNode struct {
 	*Replicator
 	mesh    *mesh
@@ -209,7 +208,6 @@ func (n *meshNode) enter(plate string, count int) []crdt.Mutation {
 	})
 }
 
-// isEqual reports whether the replicas have converged.
 func (m *mesh) isEqual() bool {
 	return !slices.ContainsFunc(m.nodes, func(n *meshNode) bool { return n.store.Digest() != m.nodes[0].store.Digest() })
 }

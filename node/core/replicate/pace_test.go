@@ -38,8 +38,8 @@ func (p *onlyPeer) Carry(m *wire.PushRequest, _ time.Duration) error {
 
 func (p *onlyPeer) Close() {}
 
-// Under load, gossip is late or lost, so a writer that is waiting for a peer must prompt it to pull. Otherwise the
-// writer would stall until that peer counted as frozen.
+// When Pace holds a writer back for a lagging peer, it must ask that peer directly to pull, because gossip is late or
+// lost under load. Otherwise the writer would stall until the peer's last progress report expired.
 func TestPaceDoesNotDependOnGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -50,8 +50,8 @@ type fakePeer struct {
 	err     error                         // returned for each push
 	handle  func(*wire.PushRequest) error // if set, overrides err
 	digest  crdt.Digest
-	digests int // number of Digest calls
-	pulls   int // number of Pull calls
+	digests int
+	pulls   int
 	onPull  func(*wire.PullRequest)
 }
 
@@ -133,7 +133,6 @@ func (q *fakeGossip) Broadcast([]byte) error { q.broadcast.Add(1); return nil }
 func (q *fakeGossip) Events() <-chan []byte  { return q.events }
 func (q *fakeGossip) QueueDepth() int        { return 0 }
 
-// A testReplicator is a replicator with fake peers.
 type testReplicator struct {
 	*Replicator
 	peers  fakePeers
@@ -170,7 +169,6 @@ func withPeers(t *testing.T, others int, f func(*testReplicator)) {
 	})
 }
 
-// write records n mutations in a single update.
 func (d *testReplicator) write(n int) []crdt.Mutation {
 	return d.store.Update(func(doc *crdt.Document) (ms []crdt.Mutation) {
 		for range n {

@@ -15,8 +15,8 @@ import (
 	"parking/lot/wire"
 )
 
-// Replicas must converge after each round of writes, whichever kinds of message are lost. If nothing is lost and the
-// writes are small, they must do so promptly and without pulling.
+// Replicas must converge after each round of writes, even if gossip, pushes or some pulls are lost. If nothing is lost
+// and the writes are small, the changes must arrive promptly and without the help of a pull.
 func TestReplicasBecomeEqual(t *testing.T) {
 	for name, c := range map[string]struct {
 		isDirect bool
@@ -74,8 +74,8 @@ func TestReplicasBecomeEqual(t *testing.T) {
 	}
 }
 
-// HandOver must succeed only once a remaining node has all the leaver's changes. It must fail if every message is lost,
-// and fail promptly on the last node.
+// HandOver must succeed only once a remaining node has all of the leaving node's changes. It must fail if every message
+// is lost, and fail promptly if no other node remains.
 func TestHandOver(t *testing.T) {
 	inMesh(t, 4, func(cfg *Config) { cfg.Interval = time.Hour }, func(t *testing.T, m *mesh) {
 		for i, n := range m.nodes {
@@ -125,8 +125,8 @@ func TestAllNodesLeave(t *testing.T) {
 	})
 }
 
-// When Config.DropsPushes injects a fault for one sender, that sender's pushes must fail while the others get through.
-// Afterwards, a push that asks for a pull must bring the receiver up to date. Pulling from a node that has left must fail.
+// While Config.DropsPushes selects one sender, that sender's pushes must fail and the others' must get through.
+// Afterwards, the receiver must catch up when a push tells it to pull. Pulling from a node that has left must fail.
 func TestDroppedPushes(t *testing.T) {
 	var dropped atomic.Value
 	configure := func(cfg *Config) {
@@ -168,8 +168,8 @@ func TestDroppedPushes(t *testing.T) {
 	})
 }
 
-// While the gossip queue is over its limit, a node must announce only its version and let the others pull. Once the
-// queue is short, it must gossip its changes again.
+// While the gossip queue is over its limit, a node must hold back its changes and later gossip just its version vector,
+// so that the others pull them. Otherwise it must gossip the changes themselves.
 func TestGossipWithFullQueue(t *testing.T) {
 	inMesh(t, 3, func(cfg *Config) { cfg.Interval = 1000 * time.Hour }, func(t *testing.T, m *mesh) {
 		larry, moe := m.nodes[0], m.nodes[1]
@@ -192,7 +192,7 @@ func TestGossipWithFullQueue(t *testing.T) {
 				if larry.WaitingMutations() != 0 {
 					t.Errorf("round %d: %d mutations still wait", round, larry.WaitingMutations())
 				}
-				time.Sleep(time.Second) // let the byte budget refill
+				time.Sleep(time.Second) // let the gossip rate limiter refill
 			}
 		}
 	})

@@ -41,8 +41,8 @@ func TestSendersGatherMutations(t *testing.T) {
 	})
 }
 
-// If a peer's backlog overflows or a push fails, the sender must tell the peer to pull, so that later pushes don't
-// leave a gap.
+// If a peer's backlog overflows or a push fails, the sender must tell the peer to pull. Otherwise the peer would get
+// later mutations while missing earlier ones.
 func TestSendersMakeNodesPullAfterALoss(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		only := d.peers.all["peer-00"]
@@ -67,13 +67,13 @@ func TestSendersMakeNodesPullAfterALoss(t *testing.T) {
 	})
 }
 
-// A gapFinder is a lossy peer that fails the test if a push skips a sequence number. It can lose either the push or the
-// acknowledgement.
+// A gapFinder is a fake peer that fails the test if a push skips a sequence number. While isLossy is set, it randomly
+// loses pushes and acknowledgements.
 type gapFinder struct {
 	t       *testing.T
 	random  *rand.Rand
 	isLossy bool
-	has     uint64 // highest sequence number received
+	has     uint64 // highest sequence number that it has received or been told to pull
 	pulls   int    // number of pushes that told it to pull
 }
 
@@ -199,7 +199,7 @@ func TestPullsOfEqualReplicas(t *testing.T) {
 	})
 }
 
-// A confirmation must count as a progress report, even in a cluster that gossips, so that Pace doesn't wait for another.
+// When a peer confirms a write, Pace must count that peer as caught up, even in a cluster that replicates by gossip.
 func TestConfirmReportsThePosition(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		d.cfg.Direct = false
@@ -214,12 +214,13 @@ func TestConfirmReportsThePosition(t *testing.T) {
 	})
 }
 
-// Pace must wait for a lagging peer while it keeps reporting progress, but give up on one that has gone quiet or left.
+// Pace must block a writer while a lagging peer keeps reporting its progress, but stop waiting for a peer that has gone
+// quiet or left.
 func TestPace(t *testing.T) {
 	withPeers(t, 2, func(d *testReplicator) {
 		d.cfg.Direct = false
 		for _, m := range d.peers.all {
-			m.set(time.Hour, nil) // so that acknowledgements don't report progress
+			m.set(time.Hour, nil) // delay the acknowledgements, which would count as progress reports
 		}
 		paced := func() time.Duration {
 			begin := time.Now()
@@ -260,7 +261,8 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// Before Open, a replicator must not merge gossip or pull, whether periodically, on request or after an announcement.
+// Until Open is called, a replicator must ignore gossiped changes. It must not pull either, whether periodically, on
+// request or after a peer announces its version.
 func TestNoPullsBeforeOpen(t *testing.T) {
 	withPeers(t, 3, func(d *testReplicator) {
 		d.opened.Store(false)
@@ -310,12 +312,12 @@ func TestSendersPauseAfterAFailure(t *testing.T) {
 	})
 }
 
-// At most maxPulls pulls may run at once, and the other requests must queue rather than be dropped. Queued requests for
-// one peer must coalesce into a single pull with the widest scope.
+// At most maxPulls pulls may run at once, and further requests must queue rather than be dropped. Queued requests for
+// the same peer must coalesce into one pull, which fetches everything if any of them asked for that.
 func TestPullsWaitForEachOther(t *testing.T) {
 	withPeers(t, 12, func(d *testReplicator) {
 		var mu sync.Mutex
-		running, most, pulls := 0, 0, make(map[string][]bool) // by peer: whether each pull was ownOnly
+		running, most, pulls := 0, 0, make(map[string][]bool) // for each peer, whether each pull was ownOnly
 		for name, m := range d.peers.all {
 			m.onPull = func(r *wire.PullRequest) {
 				mu.Lock()
@@ -342,7 +344,7 @@ func TestPullsWaitForEachOther(t *testing.T) {
 				d.t.Errorf("round %d: the replicator pulls from %d peers, %d at once at most, and %d pulls still run", round, len(pulls), most, running)
 			}
 			for name, own := range pulls {
-				isFirst := name < "peer-04" // only these pulls start before the later requests arrive
+				isFirst := name < "peer-04" // only the first maxPulls peers are pulled from before requests pile up
 				if isFirst && !slices.Equal(own, []bool{true, false}) || !isFirst && !slices.Equal(own, []bool{false}) {
 					d.t.Errorf("round %d: the pulls from %s ask only for its own mutations: %v", round, name, own)
 				}
@@ -386,8 +388,9 @@ func TestRunWaitsForItsWork(t *testing.T) {
 // A failed pull must be retried at the next interval, not immediately.
 func TestPullsPauseAfterAFailure(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
-		only := d.peers.all["peer-00"] // its digest differs, and pulls from it fail
+		only := d.peers.all["peer-00"]
 		only.mu.Lock()
+		// Make the digests differ, so that the replicator pulls. Pulls from a fakePeer always fail.
 		only.digest[0]++
 		only.mu.Unlock()
 		time.Sleep(time.Hour)
