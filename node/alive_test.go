@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Every round of the liveness check must probe each part, and the error must name a part that is stuck. Concurrent
-// callers share a round, but each must return when its own context expires.
+// The liveness check must probe every part of the node, and its error must name the part that is stuck. Concurrent
+// callers share one check, but each must return when its own context expires.
 func TestAliveNamesStuckPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var check livenessCheck

@@ -52,8 +52,8 @@ func inNodes(t *testing.T, ledger string, count int, f func(*testing.T, []*node.
 	})
 }
 
-// batches preallocates size entries for each run of testkit.CheckAllocs, so that next can return a fresh batch without
-// allocating.
+// batches preallocates one batch of size movements per run of testkit.CheckAllocs, so that next can return a fresh
+// batch without allocating.
 func batches(size int) (next func() []lot.Movement) {
 	var all []lot.Movement
 	for i := range size * testkit.AllocRuns {
@@ -112,7 +112,7 @@ func enter(d *crdt.Document, moves []lot.Movement) []crdt.Mutation {
 	return ms
 }
 
-// The count includes both ends of the pull and the connection between them.
+// The allocation count covers both nodes and the connection between them.
 func TestAllocationsOfPull(t *testing.T) {
 	const size = 8 * batch
 	inNodes(t, node.Ledger, 2, func(t *testing.T, nodes []*node.Node) {
@@ -126,7 +126,7 @@ func TestAllocationsOfPull(t *testing.T) {
 	})
 }
 
-// The count covers the clients and all three nodes.
+// The allocation count covers the clients and all three nodes.
 func TestAllocationsOfRaftBatch(t *testing.T) {
 	inNodes(t, node.RaftLedger, 3, func(t *testing.T, nodes []*node.Node) {
 		if err := nodes[0].CatchUp(t.Context()); err != nil {

@@ -158,7 +158,8 @@ func TestInvalidConfigClosesNetworkAndSparesData(t *testing.T) {
 	}
 }
 
-// The incarnation is part of every change ID, so two runs of a node must not share one unless the caller asks for a replay.
+// The incarnation is part of every change ID, so two runs of a node must get different ones unless Config.Rand has the
+// same seed.
 func TestIncarnationRepeatsOnlyWithSeed(t *testing.T) {
 	for name, incarnation := range map[string]func(*rand.Rand) (uint64, error){
 		"node": func(r *rand.Rand) (uint64, error) {

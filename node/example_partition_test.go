@@ -10,13 +10,13 @@ import (
 	"parking/node/lab/history"
 )
 
-// This example gives the last space away on both sides of a partition, heals it and asks for a verdict, as a test would.
-// See example_test.go for start and check.
+// This example partitions a cluster and lets a vehicle take the last space on each side. It then heals the partition
+// and asks for a verdict, as a test would. See example_test.go for start and check.
 func Example_partition() {
 	ctx := context.Background()
 	cfg := node.DefaultConfig()
 	cfg.Spaces.Value = 1
-	cfg.History = new(history.Memory) // the verdict's evidence
+	cfg.History = new(history.Memory) // Verdict checks this history
 	larry, stopLarry := start(cfg, "larry")
 	defer stopLarry()
 	gary, stopGary := start(cfg, "gary", larry.Addr())

@@ -12,7 +12,7 @@ import (
 	"parking/node/member"
 )
 
-// start runs a node on loopback, and returns once it is ready. stop makes it leave, and waits until it is done.
+// start runs a node on loopback and returns once it is ready. stop makes the node leave the cluster and waits for it to exit.
 func start(cfg node.Config, name string, join ...string) (n *node.Node, stop func()) {
 	var err error
 	cfg.Name = name
@@ -39,7 +39,7 @@ func start(cfg node.Config, name string, join ...string) (n *node.Node, stop fun
 	}
 }
 
-// check keeps the examples short. A test would call t.Fatal.
+// check panics on an error, to keep the examples short. A test would call t.Fatal.
 func check(err error) {
 	if err != nil {
 		panic(err)

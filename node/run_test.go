@@ -57,8 +57,8 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 				larry := newNode(t, cfg)
 				stop, result := c.Launch(larry)
 				c.AwaitReady(larry)
-				time.Sleep(time.Minute) // virtual time; lets the startup syncs finish
-				// A change recorded while the node is leaving isn't flushed until the journal's final sync.
+				time.Sleep(time.Minute) // let the disk syncs from startup finish
+				// Record a change during shutdown, so that the journal's final sync has something to flush.
 				larry.Events().End.Attach(func(event.End) {
 					isSlow.Store(true)
 					larry.Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
@@ -82,7 +82,7 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 	}
 }
 
-// Err must already be set when a subscription ends, which happens before Done is closed.
+// A subscription ends before Done is closed, but Err must already be set by then.
 func TestFailedStartEndsEventsAndClosesDone(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
@@ -105,7 +105,6 @@ func TestFailedStartEndsEventsAndClosesDone(t *testing.T) {
 	})
 }
 
-// A runner is what node.Node and core.Node have in common.
 type runner interface {
 	Run(context.Context) error
 	Ready() <-chan struct{}
@@ -238,8 +237,8 @@ func awaitChange(t *testing.T, n *node.Node, what string, holds func() bool) {
 	}
 }
 
-// Changed must fire when the node becomes ready. Members is empty until then, so a program that is already waiting for
-// members needs the wake-up.
+// Changed must fire when the node becomes ready. Members returns nothing until then, so a caller waiting for the first
+// member would otherwise hang.
 func TestChangedFiresAtReady(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
@@ -252,8 +251,8 @@ func TestChangedFiresAtReady(t *testing.T) {
 	})
 }
 
-// Changed must fire when a local gate starts. Under Raft the gate starts only after its claim has been applied, so the
-// claim's own signal comes too early.
+// Changed must fire when a local gate starts. Under Raft it also fires when the node's claim to the gate is applied,
+// but the gate isn't running yet at that point.
 func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		start := func(name string, port int, join ...string) *node.Node {
@@ -267,7 +266,7 @@ func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
 		}
 		larry := start("larry", 7001)
 		gary := start("gary", 7002, larry.Addr())
-		time.Sleep(time.Minute) // virtual time; lets the group settle
+		time.Sleep(time.Minute) // let the Raft group settle
 		target := gary
 		if slices.Contains(larry.GateStates()[0].Owners, "gary") {
 			target = larry

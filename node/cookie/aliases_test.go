@@ -2,7 +2,7 @@ package cookie
 
 import "testing"
 
-// Nothing in this module calls ParseIdentity through this package, but outside programs may.
+// ParseIdentity is re-exported here for outside programs. Nothing else in this module calls the alias.
 func TestParseIdentity(t *testing.T) {
 	want := Identity{Cluster: "parking", Name: "larry", Incarnation: 7}
 	if got, err := ParseIdentity(want.String()); got != want || err != nil {

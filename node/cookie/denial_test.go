@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A permission error must suggest chown only for another user's files inside a directory that the user owns. The test
-// fakes the error, because only root can chown a file and root is never denied access.
+// A permission error must suggest chown only for another user's files inside a directory that the user owns. The error
+// is faked because the test needs root to change file owners, and root is never denied access.
 func TestAdviceForAnotherUsersFile(t *testing.T) {
 	const user, other = 12345, 12346
 	home := testkit.ShortDir(t)

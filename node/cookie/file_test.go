@@ -170,7 +170,8 @@ func TestLoadFileOfAnotherUser(t *testing.T) {
 	}
 }
 
-// Only Load's error may advise removing an invalid file, because Read and Replace wouldn't create a new one.
+// Load's error must suggest removing an invalid cookie file. Read and Replace must not, because they wouldn't create a
+// new one.
 func TestAdviceToRemoveFile(t *testing.T) {
 	for _, text := range []string{"", strings.Repeat("x", MaxLen+1)} {
 		path := filepath.Join(t.TempDir(), "cookie")

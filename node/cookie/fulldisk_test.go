@@ -37,7 +37,7 @@ func TestNewCookieWithoutSync(t *testing.T) {
 
 // If an in-place overwrite, as used for mounted files, fails partway, the old cookie must be restored.
 func TestOverwriteRestoresCookie(t *testing.T) {
-	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) { // in a child process, because RLIMIT_FSIZE applies to every file
+	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) { // runs in a child process, because RLIMIT_FSIZE is process-wide
 		path := d.Dir + "/cookie"
 		if err := os.WriteFile(path, []byte("former cookie\n"), 0o600); err != nil {
 			t.Fatal(err)

@@ -159,7 +159,6 @@ func TestReplaceAFileWithAnEmptyLine(t *testing.T) {
 	}
 }
 
-// overwrite must work whether the new content is shorter or longer than the old.
 func TestOverwrite(t *testing.T) {
 	for _, next := range []string{"brand new\n", "x\n"} {
 		path := cookieIn(t, "former")

@@ -38,8 +38,8 @@ func (s *faultyStore) Keep(text string) error {
 
 func (s *faultyStore) Load() (string, error) { return s.text, s.loadErr }
 
-// Back-to-back rotations from different nodes must succeed without waiting for the previous one, and the failed
-// attempts in between must change nothing.
+// Back-to-back rotations from different nodes must succeed without waiting for the previous rotation's lock to expire.
+// Failed attempts in between must change nothing.
 func TestRotateAgainAndAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, deaf := startControllers(t, "gary", "larry", "moe")
@@ -104,7 +104,7 @@ func TestEachNodeDerivesOnce(t *testing.T) {
 	})
 }
 
-// The result must say, for each node, whether it switched to the new cookie and whether it saved it for its next start.
+// The result must report whether each node switched to the new cookie and whether the node saved it.
 func TestResultOfEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, deaf := startControllers(t, "gary", "larry", "moe")
@@ -131,7 +131,8 @@ func TestResultOfEachNode(t *testing.T) {
 	})
 }
 
-// A random cookie would be lost if no node could save it, so the rotation must fail before changing anything.
+// Given no cookie, RotateCookie generates a random one. That cookie would be lost if no node could save it, so the
+// rotation must then fail before changing anything.
 func TestRandomCookieNeedsStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry")
@@ -145,7 +146,7 @@ func TestRandomCookieNeedsStore(t *testing.T) {
 			}
 			checkCookie(t, nodes, "old")
 		}
-		for _, c := range nodes { // the disk fills up after the check
+		for _, c := range nodes { // the disk fills up between Check and Keep
 			c.cfg.Store = &faultyStore{keepErr: full}
 		}
 		r, err := nodes[0].RotateCookie(t.Context(), "")
@@ -163,8 +164,8 @@ func TestRandomCookieNeedsStore(t *testing.T) {
 	})
 }
 
-// AcceptCookie takes a cookie from the user or, given none, from the node's store. A refusal must give its reason and
-// change nothing.
+// AcceptCookie must switch to the given cookie, or to the stored one if none is given. A refusal must state the reason
+// and change nothing.
 func TestEachResultOfAcceptCookie(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")
@@ -213,7 +214,7 @@ func TestEachResultOfAcceptCookie(t *testing.T) {
 
 // If a node fails to stage the cookie, the error must say which node and why.
 func TestEachRefusalOfRotation(t *testing.T) {
-	code := func(c connect.Code) error { // as if received from another node
+	code := func(c connect.Code) error { // builds an error as received from another node
 		return connect.NewWireError(c, errors.New("reason"))
 	}
 	for name, c := range map[string]struct {
@@ -257,7 +258,7 @@ func TestUnknownStep(t *testing.T) {
 	})
 }
 
-// Rotating must return the coordinator's name from a rotation's first step until the rotation times out.
+// Controller.Rotating must return the coordinator's name from the first step of a rotation until the rotation times out.
 func TestCoordinatorIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary", "moe")
@@ -283,7 +284,7 @@ func TestCoordinatorIsKnown(t *testing.T) {
 	})
 }
 
-// A node must announce a rotation started elsewhere, and say whether it saved the new cookie.
+// A node must tell its user about a rotation that another node started, and whether the new cookie was saved.
 func TestRotationIsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")

@@ -30,7 +30,6 @@ func quickKeys(text string) (*cookie.Keys, error) {
 	return cookie.FromSecret(secret[:])
 }
 
-// A fakeStore is an in-memory CookieStore.
 type fakeStore struct {
 	noStore
 	text string

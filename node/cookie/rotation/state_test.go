@@ -12,7 +12,6 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// begin is the fake clock's starting time.
 var begin = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 var testKeys = func() map[string]*cookie.Keys {
@@ -271,7 +270,7 @@ type fakeCoordinator struct {
 	rotation uint64
 	next     string
 	former   string
-	step     inputKind // current step, or tick before the first
+	step     inputKind // step being sent; tick means not started
 	pending  []int     // nodes yet to be sent the current step
 	failed   bool      // some node didn't confirm staging
 }
@@ -285,7 +284,7 @@ func (c *fakeCluster) sendNextOrder(p *fakeCoordinator) bool {
 		case p.step == drop:
 			return false
 		case p.failed:
-			p.step, p.former = drop, p.next // cancel the rotation
+			p.step, p.former = drop, p.next // abort by dropping the new cookie instead
 		case p.step == stage:
 			p.step = use
 		default:
@@ -300,7 +299,7 @@ func (c *fakeCluster) sendNextOrder(p *fakeCoordinator) bool {
 		in = newInput(drop, p.rotation, "larry", p.former)
 	}
 	lost := c.rand.IntN(5) == 0
-	if !lost || c.rand.IntN(2) == 0 { // sometimes only the reply is lost, so the step still applies
+	if !lost || c.rand.IntN(2) == 0 { // in half of the losses, only the reply is lost and the step still applies
 		lost = c.step(node, in) != nil || lost
 	}
 	p.failed = p.failed || p.step == stage && lost

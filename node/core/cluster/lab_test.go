@@ -38,21 +38,20 @@ type lab struct {
 	ctx     context.Context
 }
 
-// A process is a fake peer that serves the RPCs Links makes.
+// A process is a fake peer that serves the RPCs made by Links.
 type process struct {
 	wireconnect.UnimplementedPeerHandler
 	host *simnet.Host
 	stop func() // stops the server and waits for it to exit
 
 	mu       sync.Mutex
-	streams  int           // watch streams currently open
-	opened   int           // watch streams ever opened
+	streams  int           // Hold streams currently open; Links uses them to detect crashes
+	opened   int           // Hold streams ever opened
 	conflict string        // if set, Hold fails with this message
 	digests  int           // Digest calls received
 	delay    time.Duration // how long Digest takes
 }
 
-// set runs f with p.mu held.
 func (p *process) set(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

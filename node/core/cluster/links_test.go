@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// Every live member must have a link, which must be closed whenever the member fails, leaves, restarts or changes
+// Every live member must have a link. The link must be closed when the member fails, leaves, restarts or changes
 // address. After a leave, in-flight calls must get time to finish.
 func TestLinksFollowMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
@@ -37,7 +37,7 @@ func TestLinksFollowMembers(t *testing.T) {
 			if c.members != "" {
 				members = strings.Split(c.members, ", ")
 			}
-			time.Sleep(keepAliveTimeout) // wait out the grace period for new members
+			time.Sleep(keepAliveTimeout) // until this expires, a new member counts as alive even if listed as failed
 			l.sees(members...)
 			k, linked := l.Link("gary")
 			client, called := l.Client("gary")
@@ -85,8 +85,8 @@ func TestLinksFollowMembers(t *testing.T) {
 	})
 }
 
-// Each time a process dies, it must be marked as failed immediately. Having its streams reopened by Renew must not
-// count as dying.
+// When a peer dies and its stream breaks, it must be marked as failed immediately. Renew also closes streams, but that
+// must not be mistaken for a death.
 func TestBrokenStreams(t *testing.T) {
 	inLab(t, func(l *lab) {
 		for id := uint64(2); id < 5; id++ {
@@ -144,7 +144,7 @@ func TestCallsDuringRenew(t *testing.T) {
 	})
 }
 
-// If a different incarnation answers at a member's address, the listed process must be marked failed.
+// If a different incarnation answers at a member's address, the incarnation in the member list must be marked as failed.
 func TestNewProcessAtAddress(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 7, 2)
@@ -157,8 +157,8 @@ func TestNewProcessAtAddress(t *testing.T) {
 	})
 }
 
-// When a peer says that another process has taken larry's name, the error must give that process's address, but only if
-// it is well formed.
+// When a peer says that another process has taken larry's name, the error must give that process's address. A malformed
+// address must be left out.
 func TestConflict(t *testing.T) {
 	for message, want := range map[string]string{
 		"10.0.0.7:7000": "gary knows another node called larry, at 10.0.0.7:7000,",
@@ -182,8 +182,8 @@ func TestConflict(t *testing.T) {
 	}
 }
 
-// With up to MaxWatchAll nodes, each must watch all the others. In a larger cluster, each must have exactly
-// watchersPerNode watchers.
+// In a cluster of up to MaxWatchAll nodes, every node must watch all the others for crashes. In a larger one, every
+// node must be watched by exactly watchersPerNode others.
 func TestEachNodeIsWatched(t *testing.T) {
 	for _, size := range []int{1, 2, MaxWatchAll - 1, MaxWatchAll, MaxWatchAll + 1, 100} {
 		var names []string
@@ -211,11 +211,13 @@ func TestEachNodeIsWatched(t *testing.T) {
 	}
 }
 
-// In a large cluster, a node must broadcast two reports of each death that it detects; in a small one, none. The set of
-// nodes it watches must adapt as the cluster grows and shrinks.
+// In a large cluster, a node that detects a death must broadcast it twice, in case one report is lost. In a small
+// cluster it must not broadcast at all. The set of nodes it watches must adapt as the cluster grows and shrinks.
 func TestDeathsInLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
-		many := func(n int, more ...string) (all []string) { // filler nodes, unwatched because they sort before larry
+		// many returns n filler members followed by more. The fillers sort before larry, so in a large cluster larry
+		// doesn't watch them.
+		many := func(n int, more ...string) (all []string) {
 			for i := range n {
 				all = append(all, fmt.Sprintf("a%03d.%d alive", i, 100+i))
 			}
@@ -240,7 +242,7 @@ func TestDeathsInLargeCluster(t *testing.T) {
 		if got := fmt.Sprint(l.agent.reports()); got != "[{moe 2} {moe 2}]" {
 			t.Errorf("in all, larry reported the deaths %s", got)
 		}
-		l.sees(many(MaxWatchAll-4, four[1:]...)...) // exactly MaxWatchAll nodes, counting larry
+		l.sees(many(MaxWatchAll-4, four[1:]...)...) // shrink to MaxWatchAll nodes including larry, which counts as small
 		nora.stop()
 		l.sleep(time.Second)
 		if m, _ := l.view.Find("nora"); m.Status != member.Failed || len(l.agent.reports()) != 2 {
@@ -249,7 +251,8 @@ func TestDeathsInLargeCluster(t *testing.T) {
 	})
 }
 
-// A reported death must be believed only if it names the current incarnation and that process refuses our connections too.
+// A node must believe a death report only if the report names the current incarnation, and that process refuses this
+// node's connections too.
 func TestReportedDeaths(t *testing.T) {
 	inLab(t, func(l *lab) {
 		ctx, cancel := context.WithCancel(l.ctx)
@@ -262,7 +265,7 @@ func TestReportedDeaths(t *testing.T) {
 		k.unwatch() // keep larry from detecting the death itself
 		synctest.Wait()
 		gary.stop()
-		for range 2 * maxDeathChecks { // false reports must not crowd out the true one below
+		for range 2 * maxDeathChecks { // more false reports than can be checked at once; none may block the true one below
 			for _, d := range []member.Death{{Name: "gary", Incarnation: 1}, {Name: "moe", Incarnation: 3}, {Name: "bob", Incarnation: 2}} {
 				l.agent.deaths <- d
 			}

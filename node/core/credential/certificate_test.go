@@ -128,8 +128,8 @@ func TestHandshake(t *testing.T) {
 	}
 }
 
-// A client that the server rejects must get ErrRejected, although a bad certificate doesn't surface until the client's
-// first read.
+// A client that the server rejects must get ErrRejected, even though it doesn't learn that its certificate was refused
+// until its first read.
 func TestRefusalByAcceptor(t *testing.T) {
 	careless := func(c *Certificate) *tls.Config {
 		config := c.Client("", "p")
@@ -165,7 +165,8 @@ func TestRefusalByAcceptor(t *testing.T) {
 	}
 }
 
-// forge returns a certificate with arbitrary URIs, which Certify would never issue, signed by the CA of secretKeys(t, 1).
+// forge returns a certificate with the given URIs, even ones that Certify would never issue. It is signed by
+// secretKeys(t, 1).
 func forge(t *testing.T, uris ...string) *Certificate {
 	t.Helper()
 	k := secretKeys(t, 1)

@@ -29,7 +29,6 @@ import (
 	"parking/node/member"
 )
 
-// fixedMembers is a stub cluster.Agent with a constant member list.
 type fixedMembers []member.Member
 
 func (m fixedMembers) Members() []member.Member     { return m }
@@ -49,7 +48,7 @@ type gateNode struct {
 	others map[string]*gateNode
 
 	paced    int      // calls to Pace
-	sent     []int    // number of changes in each reply that carried any
+	sent     []int    // number of changes in each reply, skipping replies with none
 	refused  int      // calls to Refuse
 	requests []string // arguments to RequestPull
 
@@ -85,7 +84,7 @@ func (n *gateNode) Merge(ms []crdt.Mutation, d replica.Delivery) error {
 	return n.ledger.Merge(ms, d)
 }
 
-// calls serves a node's RPCs, using its fakeAnswer if one is set.
+// calls serves a node's RPCs. If the node's fakeAnswer is set, it supplies the replies to gate calls.
 type calls struct {
 	wireconnect.UnimplementedPeerHandler
 	Server
@@ -264,8 +263,8 @@ func TestVehiclesPassGatesOfOtherNode(t *testing.T) {
 	})
 }
 
-// A gate must catch up with the caller before deciding, or it could refuse an exit for a vehicle that the caller has
-// seen. If catching up times out, it must decide anyway.
+// A gate's node must pull the caller's changes before deciding, or it could refuse an exit for a vehicle that the
+// caller knows is inside. If the pull times out, the gate must decide anyway.
 func TestGateCatchesUpWithCaller(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		for i, isBehind := range []bool{false, true, false, true} {
@@ -302,7 +301,7 @@ func TestGateCatchesUpWithCaller(t *testing.T) {
 	})
 }
 
-// When harry moves a gate between two other nodes, it must know the new claim as soon as the call returns.
+// When harry moves a gate between two other nodes, harry's replica must show the new owner as soon as the call returns.
 func TestGatesMoveBetweenOtherNodes(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, harry, larry *gateNode) {
 		epoch := uint64(1)
@@ -342,8 +341,8 @@ func TestGatesMoveBetweenOtherNodes(t *testing.T) {
 	})
 }
 
-// A node must refuse a gate, and say why, if it isn't ready, can't catch up, or the gate doesn't exist. The gate must
-// keep running on the old node, and a later handover must succeed.
+// A node must refuse to take over a gate, and say why, if it isn't ready, can't catch up with the current owner, or the
+// gate doesn't exist. The gate must keep running on that owner, and a later handover must succeed.
 func TestNodeRefusesToTakeGate(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		for round := range 2 {
@@ -384,7 +383,7 @@ func TestNodeRefusesToTakeGate(t *testing.T) {
 	})
 }
 
-// Every call to a remote gate must cope with every kind of reply, even a malformed one.
+// Every call to a remote gate must return the right error for each kind of reply, including lost and malformed ones.
 func TestEachAnswerToEachCall(t *testing.T) {
 	from := crdt.New(crdt.NewReplica("gary", 1), crdt.DefaultLog)
 	for from.Version().Max(from.Self()) < 1000 {
@@ -412,7 +411,7 @@ func TestEachAnswerToEachCall(t *testing.T) {
 				failure   error
 				mergeErr  error
 				want      error
-				isRefused bool // the client must report unreadable changes
+				isRefused bool // the client must call Refuse to report an unreadable change
 			}{
 				{what: "success", delta: own},
 				{what: "success with a change of another plate", delta: other},
@@ -466,7 +465,7 @@ func TestEachAnswerToEachCall(t *testing.T) {
 	})
 }
 
-// A gate order of an unknown kind, as a newer version might send, must be refused as a usage error.
+// An OrderRequest of an unknown kind, as a newer version might send, must be refused as a usage error.
 func TestUnknownOrder(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, _, _, larry *gateNode) {
 		if err := larry.client.sendOrder(t.Context(), "gary", &wire.OrderRequest{Gate: 1}); !errors.Is(err, lot.Usage) {

@@ -35,7 +35,8 @@ func TestEachRefusalReachesCaller(t *testing.T) {
 	}
 }
 
-// A request that was never sent is safe to retry, so it must be distinguishable from a lost reply, whose outcome is unknown.
+// The error must distinguish a request that was never sent, which is safe to retry, from one whose reply was lost,
+// which may have taken effect.
 func TestLostCalls(t *testing.T) {
 	c := Client{Log: slog.New(slog.DiscardHandler)}
 	if err := c.callError(fmt.Errorf("%w: refused", peer.ErrDial), "gate 1"); !errors.Is(err, gates.ErrUnreached) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// mismatch must tell the user which node needs a different --bind address. The fake host has the addresses 10.0.0.1 and
-// fd00::1.
+// If two nodes can't gossip at their advertised addresses, mismatch must say which one needs a different --bind. The
+// fake local host has the addresses 10.0.0.1 and fd00::1.
 func TestMismatch(t *testing.T) {
 	source := func(to netip.Addr) (netip.Addr, error) {
 		switch {

@@ -10,8 +10,9 @@ import (
 	"parking/node/member"
 )
 
-// A node that started alone must not be ready while it can't pull from a member that may hold the lot's data. A member that
-// started by joining this node doesn't count. As in version 0.3.0, the nodes in this test don't serve the census RPC.
+// If a node starts alone and then meets a member that may hold the lot's data, it must not be ready until it has pulled
+// from that member. A member that started by joining this node is exempt. The nodes here don't serve the census RPC
+// (Count), like those of version 0.3.0.
 func TestLoneNodeAwaitsLot(t *testing.T) {
 	for _, isFounder := range []bool{true, false} {
 		inLab(t, func(l *lab) {
@@ -53,8 +54,8 @@ func TestStartBesideSlowMember(t *testing.T) {
 	})
 }
 
-// A starting node must not offer its replica as the lot until it has pulled from a peer, yet nodes that start together
-// must not wait for each other.
+// A starting node must not offer its empty replica to others as the lot's data until it has pulled from a peer. Even
+// so, two nodes that start together must not wait for each other.
 func TestNodesThatStartTogether(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, gary := l.start("larry", 1, nil), l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
@@ -67,8 +68,8 @@ func TestNodesThatStartTogether(t *testing.T) {
 	})
 }
 
-// Under Raft, a node must look for the lot (take a census) only while its replica is empty and a member is silent. The
-// census must not affect readiness, which is left to the ledger.
+// Under Raft, a node must ask other members for the lot's data (a census) only while its own replica is empty and a
+// member is unreachable. The census must not affect readiness, which the Raft ledger decides.
 func TestCensusWithSharedLog(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("gary", 2).host.Freeze(true)

@@ -27,7 +27,7 @@ func (l *lab) crowd(size int, kind string) (members []*node, newcomer *node) {
 	return members, start(size)
 }
 
-// countPulls joins n and returns how many members it caught up with, not counting its first pull.
+// countPulls makes n join, and returns the number of catch-up pulls that follow its initial full pull.
 func (l *lab) countPulls(n *node) int {
 	l.t.Helper()
 	if err := n.join(); err != nil {
@@ -36,8 +36,8 @@ func (l *lab) countPulls(n *node) int {
 	return strings.Count(n.takeLog(), "catch up")
 }
 
-// Even in a large cluster, a newcomer must catch up with exactly those members whose digests differ from its own, and
-// exchange member lists with them first.
+// Even in a large cluster, a newcomer must pull changes from exactly those members whose digests differ from its own.
+// It must exchange member lists with them first.
 func TestPullsOnlyFromOtherStates(t *testing.T) {
 	inLab(t, func(l *lab) {
 		members, newcomer := l.crowd(cluster.MaxWatchAll+2, "crdt")
@@ -65,8 +65,8 @@ func TestSlowMembersOfLargeCluster(t *testing.T) {
 	})
 }
 
-// Under Raft, equal digests don't prove that a node has caught up. It must catch up with the three members it watches,
-// and fall back to the rest if one of those doesn't list it or none responds.
+// Under Raft, equal digests don't prove that a newcomer is up to date, so it must pull from the three members it watches. It
+// must also pull from all the others if one of the three doesn't list it as a member, or if none of them responds.
 func TestJoinWithSharedLog(t *testing.T) {
 	const size = cluster.MaxWatchAll + 2
 	for _, c := range []struct {
@@ -94,8 +94,8 @@ func TestJoinWithSharedLog(t *testing.T) {
 	}
 }
 
-// When clusters merge, a claim can outrun the gossip about its owner. Here zed must list larry before it resumes
-// running gates, or it would mistake larry's gate for an orphan.
+// When clusters merge, a node can learn of a gate claim before it learns of the claimant. Here zed must add larry to
+// its members before it resumes running gates, or it would think that larry's gate had no owner.
 func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, zed := l.found("larry", 1), l.found("zed", 3)
@@ -116,8 +116,8 @@ func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	})
 }
 
-// A claim can outlive its node. That must cost a merging node only one exchange of member lists, or none if the gate is
-// closed.
+// A gate can still be claimed by a node that is long gone. During a cluster merge, such a claim must trigger only one
+// exchange of member lists, or none if the lot no longer has that gate.
 func TestMergeWithStaleClaim(t *testing.T) {
 	for gates, want := range map[int]int{1: 0, 2: 1} {
 		inLab(t, func(l *lab) {

@@ -23,7 +23,7 @@ func (l *lab) want(what, got, want string) {
 	}
 }
 
-// Each joining node must pull the full state once, and then only catch up with each member.
+// A joining node must pull the full state only once, and then only the missing changes from each member.
 func TestJoinOneAfterAnother(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -52,7 +52,7 @@ func TestJoinOneAfterAnother(t *testing.T) {
 	})
 }
 
-// A new node must pull from every member before it is ready, even if its view is still stale when the join returns.
+// A new node must pull from every member before it is ready, even if its view hasn't yet caught up with Serf's member list.
 func TestJoinWithALateView(t *testing.T) {
 	inLab(t, func(l *lab) {
 		joinLarry := func(c *Config) { c.Join = []string{addr(1)} }
@@ -141,7 +141,6 @@ func TestJoinFailsAtFirst(t *testing.T) {
 	}
 }
 
-// A node must refuse a joiner for each of the reasons below, and otherwise let it join.
 func TestHello(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -154,7 +153,7 @@ func TestHello(t *testing.T) {
 			change     func(*Config)
 			rotating   string
 			refusal    string
-			members    int // member names returned when the caller's name is taken
+			members    int // expected number of members in the NameTakenError
 		}{
 			{what: "welcome", name: "moe"},
 			{what: "another ledger", name: "moe", change: func(c *Config) { c.Kind = "raft" }, refusal: "this cluster runs --ledger crdt, not raft"},
@@ -309,7 +308,7 @@ func (d *directory) Publish(addr string, incarnation uint64) error {
 func (d *directory) Neighbours() ([]cluster.Neighbour, error) { return d.neighbours, d.err }
 
 // Unless Apart is set, a node must join the other nodes on its host. It must skip those with a different cookie, and
-// must not be held up by a frozen one.
+// not wait indefinitely for a frozen one.
 func TestNeighbours(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)

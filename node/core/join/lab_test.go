@@ -57,8 +57,8 @@ type node struct {
 	pullErrs map[string]error         // pull errors, by peer name
 	behind   bool                     // PullChanges reports that a full state is needed
 	digest   []byte                   // if set, overrides the reply to Digest
-	isInSync bool                     // Hello sends the real digest; otherwise a false one, which forces a pull
-	isDeaf   bool                     // Join doesn't update this node's member list
+	isInSync bool                     // if unset, Hello replies with a wrong digest to force a pull
+	isDeaf   bool                     // no Join, by any node, updates this node's member list
 	lag      time.Duration            // how long Hello takes
 	rotating string
 	log      []string // calls made to the fakes; see takeLog
@@ -66,7 +66,6 @@ type node struct {
 	notices  []string
 }
 
-// set runs f with l.mu held.
 func (l *lab) set(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +114,7 @@ func (n *node) PullChanges(_ context.Context, name string) (behind bool, err err
 	return behind, err
 }
 
-// Join merges this node's member list with that of the node at addr, and gives the result to every node on it.
+// Join merges this node's member list with that of the node at addr, and gives the merged list to all the nodes listed.
 func (n *node) Join(addr string) error {
 	n.note("join " + addr)
 	time.Sleep(time.Millisecond) // a real exchange takes a round trip, so concurrent callers overlap
@@ -214,8 +213,8 @@ func inLab(t *testing.T, f func(l *lab)) {
 // addr returns a simulated node's address. It is a loopback address, so that tests never look up a route to another host.
 func addr(id uint64) string { return fmt.Sprintf("127.0.0.%d:7000", id) }
 
-// start starts a node that serves RPCs but hasn't tried to join. at is both its incarnation and the last octet of its
-// address. change may be nil.
+// start starts a node that serves RPCs but hasn't tried to join. The number at is both its incarnation and the last
+// octet of its address. If change isn't nil, it edits the Config.
 func (l *lab) start(name string, at uint64, change func(*Config)) *node {
 	l.t.Helper()
 	host, err := l.network.Host(fmt.Sprintf("127.0.0.%d", at), 7000)
@@ -294,7 +293,7 @@ func (n *node) join() error {
 	return err
 }
 
-// found starts a ready node as a cluster of one.
+// found starts a new single-node cluster and returns the node, ready.
 func (l *lab) found(name string, at uint64) *node {
 	l.t.Helper()
 	n := l.start(name, at, nil)

@@ -28,7 +28,7 @@ func (l *lab) mark(who *node, status member.Status) {
 	l.sleep(time.Millisecond)
 }
 
-// A live member that is wrongly listed as failed or leaving must soon be restored, however often that happens.
+// A live member that is wrongly listed as failed or leaving must soon count as alive again, however often that happens.
 func TestLiveMembersReturn(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -63,8 +63,8 @@ func TestLiveMembersReturn(t *testing.T) {
 	})
 }
 
-// In a large cluster, a failed member must get one reconnect round to refute its failure before it is redialled.
-// Reconnect, which is called after a heal, must skip that wait.
+// In a large cluster, a node must wait one extra round before redialling a failed member, so that the member can refute
+// the failure by gossip. Calling Reconnect, as "heal" does, must skip that wait.
 func TestReconnectWaitsForRefutation(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -76,7 +76,8 @@ func TestReconnectWaitsForRefutation(t *testing.T) {
 			}
 		}
 		l.sleep(5 * time.Second)
-		fail := func() { // only in larry's list, so that no other node reconnects first
+		// fail marks the last node as failed, but only in larry's member list, so that no other node reconnects first.
+		fail := func() {
 			larry.takeLog()
 			l.set(func() {
 				m := larry.members[last.Self.Node]
@@ -85,7 +86,7 @@ func TestReconnectWaitsForRefutation(t *testing.T) {
 			})
 			synctest.Wait()
 		}
-		larry.Reconnect() // start a round now, so that its timing is known
+		larry.Reconnect() // start a reconnect round now, so that the next ones come at known times
 		synctest.Wait()
 		fail()
 		l.sleep(reconnectInterval * 3 / 2)
@@ -141,7 +142,7 @@ func TestMissingStates(t *testing.T) {
 			l.want(c.what+" and then does", gary.Life.State().Reason(), "")
 			held("at the end", 0)
 		}
-		// If catching up shows that the node is too far behind, it must follow up with a full pull.
+		// If PullChanges reports that the node is too far behind, the node must pull the full state.
 		harry := l.start("harry", 20, func(c *Config) { c.Join = []string{addr(1)} })
 		harry.behind = true
 		if err := harry.join(); err != nil {
@@ -192,7 +193,8 @@ func TestTwoNodesOfOneName(t *testing.T) {
 	})
 }
 
-// New members that can't be reached must be reported together in one warning, and later ones in another.
+// One warning must list all the new members that can't be reached. An unreachable member that appears later must get a
+// separate warning.
 func TestUnreachableMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -237,8 +239,8 @@ func TestMemberWithOtherCookie(t *testing.T) {
 	})
 }
 
-// If a failed member responds but refuses this node, the user must be told. A refusal during a cookie rotation must be
-// silent, and the two must rejoin afterwards.
+// If a failed member responds but refuses this node, the user must be told. If the refusal is due to a cookie rotation,
+// the node must instead stay quiet and reconnect once the rotation is over.
 func TestFailedMemberRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, rotating string
@@ -294,8 +296,8 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 	})
 }
 
-// When two processes are called gary and larry has only ever listed one of them, larry must eventually evict the
-// unlisted one, and sooner if it has the higher incarnation.
+// Two processes are called gary, and larry has only ever listed one of them. The unlisted gary must eventually be told
+// to exit, and sooner if its incarnation is the higher of the two.
 func TestTieOfNamesakes(t *testing.T) {
 	for listed, mustEnd := range map[uint64]bool{2: true, 4: false} {
 		t.Run(fmt.Sprint(listed), func(t *testing.T) {
@@ -319,8 +321,8 @@ func TestTieOfNamesakes(t *testing.T) {
 	}
 }
 
-// When a second gary takes over the name, larry must evict the first and give it the new address, but not until the
-// second is ready.
+// When a second gary takes over the name, larry must tell the first gary to exit and report the second one's address,
+// but not until the second is ready.
 func TestOwnerOfName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)

@@ -32,7 +32,7 @@ type world struct {
 	mu          sync.Mutex
 	seeds       []string
 	trouble     error
-	answers     map[string]error // Hello's result by address: nil accepts, absent is unreachable
+	answers     map[string]error // what Hello returns, by address; addresses not in the map are unreachable
 	delay       time.Duration    // how long Hello takes
 	greeted     map[string][]time.Duration
 	inFlight    int
@@ -86,7 +86,6 @@ func (w *world) joinNode(_ context.Context, g *handshake) error {
 	return nil
 }
 
-// set runs change with w.mu held.
 func (w *world) set(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -132,7 +131,7 @@ func inWorld(t *testing.T, change func(*Config), f func(ctx context.Context, w *
 	})
 }
 
-// Depending on how its seeds respond, a starting node must join a cluster, start its own or fail.
+// Depending on how its seed addresses respond, a starting node must join a cluster, form a new one or fail.
 func TestStart(t *testing.T) {
 	const other = "10.0.0.2:7000"
 	taken := fmt.Errorf("%w: the name is taken", errRefused)

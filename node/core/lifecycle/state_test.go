@@ -80,7 +80,8 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// A ready node must report each problem with its reason, and be ready again once it is solved, however often it recurs.
+// When a ready node has a problem, its state must show the problem and the reason. Solve must make the node ready
+// again, however often the problem recurs.
 func TestProblemsReturn(t *testing.T) {
 	l := New("larry")
 	if l.Enter(Starting, "") || !l.Enter(Joining, "joining") || l.Enter(Joining, "joining") || !l.Enter(Ready, "") {

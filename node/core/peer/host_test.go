@@ -54,7 +54,6 @@ func (s *testServer) Refuse(what, from string, err error) {
 	s.refused = append(s.refused, what+" from "+from+": "+err.Error())
 }
 
-// takeRefused returns and clears the recorded refusals.
 func (s *testServer) takeRefused() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,13 +134,12 @@ func call(ctx context.Context, l *Link) error {
 	return err
 }
 
-// countOpen returns the number of open connections from larry to the server.
 func (s *testServer) countOpen(larry *testHost) int {
 	return s.network.Open()[[2]string{larry.Addr(), garysAddress}]
 }
 
-// Across repeated restarts of its peer, a link must report refused connections while the peer is down and then reach
-// the new process. Close must drop every connection and lane.
+// Each time its peer restarts, a link must report refused connections while the peer is down, and then reach the new
+// process. Close must drop every connection and lane.
 func TestLinkReconnects(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		link := NewLink(larry, certify(t, "k", "larry", 1), "gary", garysAddress)

@@ -16,7 +16,7 @@ import (
 	"parking/lot/wire"
 )
 
-// newLane returns a lane whose far end passes messages to handle. The channel receives that end's error when it exits.
+// newLane returns a Lane whose receiver passes messages to handle. When the receiver exits, its error is sent on the channel.
 func newLane(handle func(*wire.PushRequest) error) (*Lane, <-chan error) {
 	near, far := net.Pipe()
 	served := make(chan error, 1)
@@ -39,8 +39,8 @@ func sized(t *testing.T, size int) *wire.PushRequest {
 	return m
 }
 
-// A lane must carry messages of up to exactly maxMessage bytes, survive long idle periods, and acknowledge only
-// messages that ask for it.
+// A Lane must carry messages of up to maxMessage bytes, survive long idle periods, and acknowledge every message not
+// marked Unconfirmed.
 func TestLaneCarriesMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var received []*wire.PushRequest
@@ -65,7 +65,7 @@ func TestLaneCarriesMessages(t *testing.T) {
 		if err := l.Carry(sized(t, maxMessage+1), time.Second); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("a message that is too large: %v", err)
 		}
-		for range 3 { // these get no acknowledgement
+		for range 3 {
 			if err := l.Send(&wire.PushRequest{Unconfirmed: true}, time.Second); err != nil {
 				t.Error(err)
 			}

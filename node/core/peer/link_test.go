@@ -13,7 +13,6 @@ import (
 	"parking/node/core/peer"
 )
 
-// refusingDialer fails every dial and records the last address.
 type refusingDialer struct{ dialled string }
 
 func (d *refusingDialer) Dial(addr, _ string, _ time.Duration) (net.Conn, error) {

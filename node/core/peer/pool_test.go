@@ -8,7 +8,6 @@ import (
 	"time"
 )
 
-// callAtOnce makes count concurrent calls and returns their errors.
 func callAtOnce(ctx context.Context, link *Link, count int) []error {
 	errs := make([]error, count)
 	var calls sync.WaitGroup

@@ -11,7 +11,6 @@ import (
 	"parking/lot"
 )
 
-// A refusal's code and message must survive encoding.
 func TestResultKeepsRefusal(t *testing.T) {
 	if err := DecodeResult(EncodeResult(nil)); err != nil {
 		t.Errorf("a success became %v", err)
