@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Start must refuse while Close is waiting for a busy gate, or the new gate would outlive the keeper.
+// While Close is waiting for a busy gate, Start must refuse to start another, which would outlive the Keeper.
 func TestNoGateStartsWhileItsKeeperCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{delay: time.Second}
@@ -31,7 +31,7 @@ func TestNoGateStartsWhileItsKeeperCloses(t *testing.T) {
 		<-closed
 		if on := k.Running(); len(on) > 0 {
 			t.Errorf("after Close the gates %v run", on)
-			k.Close() // stop them, or synctest would wait for their goroutines
+			k.Close() // stop the leftover gates, or synctest would wait for their goroutines
 		}
 	})
 }

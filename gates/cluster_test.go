@@ -128,7 +128,6 @@ func (n *fakeNode) Record(_ context.Context, r lot.Request) (lot.Receipt, error)
 	return lot.Receipt{}, nil
 }
 
-// refuseAll makes Record fail with err. A nil err restores it.
 func (n *fakeNode) refuseAll(err error) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -145,7 +144,6 @@ func (n *fakeNode) Site() lot.Site {
 
 func (n *fakeNode) Passed() map[lot.GateID]lot.Passed { return n.passed }
 
-// heal ends the partition and merges the nodes' claims.
 func (w *fakeCluster) heal() {
 	w.mu.Lock()
 	all := make(map[lot.GateID][]Claim)
@@ -213,7 +211,8 @@ func (n fakePeers) Take(ctx context.Context, node string, g lot.GateID, reason s
 	return o.Take(ctx, n.Self.Node, g, reason)
 }
 
-// checkEachRunsOnce fails the test unless each gate runs on exactly one live node and OnRun has kept track of it.
+// checkEachRunsOnce fails the test unless each gate runs on exactly one live node and OnRun has reported which gates
+// are running.
 func (w *fakeCluster) checkEachRunsOnce(when string) {
 	w.t.Helper()
 	runs := make(map[lot.GateID][]string)
@@ -238,7 +237,7 @@ func (w *fakeCluster) checkEachRunsOnce(when string) {
 	}
 }
 
-// wantAll lets the cluster settle, then checks that only the named node runs gates.
+// wantAll lets the cluster settle, then checks that the named node runs every gate and no other live node runs any.
 func (w *fakeCluster) wantAll(when, name string) {
 	w.t.Helper()
 	w.settle()

@@ -13,10 +13,10 @@ import (
 	"parking/lot"
 )
 
-// A fakeBook counts entering vehicles. It refuses exits and panics on the plate BUG.
+// A fakeBook stands in for the ledger behind a Keeper. It counts entries, refuses exits and panics on the plate BUG.
 type fakeBook struct {
 	entries atomic.Int64
-	delay   time.Duration // how long each booking takes
+	delay   time.Duration // how long each vehicle takes
 	crashes atomic.Int64  // crashes reported by the keeper
 }
 
@@ -64,7 +64,7 @@ func TestStartPassStop(t *testing.T) {
 	})
 }
 
-// A panic while booking a vehicle must reach the caller as ErrCrashed. Afterwards that gate and the others must still work.
+// A panic while a gate records a vehicle must reach the caller as ErrCrashed. Afterwards every gate must still work.
 func TestGateRestartsAfterCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{}
@@ -128,7 +128,7 @@ func TestTimeoutWhileSupervisorBacksOff(t *testing.T) {
 	})
 }
 
-// Requests that race with Start and Stop must either succeed or fail without booking the vehicle.
+// A request that races with Start and Stop must record its vehicle if and only if it reports success.
 func TestStopUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeBook{delay: time.Millisecond}

@@ -38,8 +38,8 @@ func gatesPerHost(placed map[lot.GateID]Host) map[Host]int {
 	return load
 }
 
-// Place must leave gates with their live owners and give the orphans to the least loaded live hosts, regardless of the
-// order of the members.
+// Place must leave a gate where it is if its owner is alive, and otherwise give it to the least loaded live host. The
+// order of the hosts must not matter.
 func TestPlace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, alive, holders := drawHolders(t)
@@ -94,7 +94,7 @@ func TestOrphansSpreadEvenly(t *testing.T) {
 	})
 }
 
-// A join must not move any gates. A restarted node is a new host, so its old gates must be shared out as orphans.
+// Gates must not move when a node joins. A restarted node counts as a new host, so its old gates must be redistributed.
 func TestPlaceAfterJoinAndRestart(t *testing.T) {
 	larry, again := Host{Node: "larry", Incarnation: 1}, Host{Node: "larry", Incarnation: 2}
 	holders := map[lot.GateID]Host{1: larry, 2: larry, 3: larry, 4: larry}
@@ -115,7 +115,7 @@ func TestTiesAreFair(t *testing.T) {
 		for o := lot.GateID(1); o < g; o++ {
 			holders[o] = alive[int(o)%3]
 		}
-		if g%3 == 1 { // the hosts are equally loaded
+		if g%3 == 1 { // the gates before g are evenly spread, so g is a tie
 			first[Place(int(g), alive, holders)[g]]++
 		}
 	}

@@ -70,8 +70,8 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// Nodes that agree on members and claims must independently arrive at plans that run each gate exactly once. Once their
-// claims are recorded, nobody may plan another.
+// Nodes that agree on members and claims must independently arrive at plans that run each gate exactly once. Once the
+// planned claims are recorded, no node may make further claims.
 func TestPlansRunEachGateOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, alive, _ := drawHolders(t)
