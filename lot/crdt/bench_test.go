@@ -12,7 +12,6 @@ import (
 	"parking/lot/wire"
 )
 
-// benchSizes returns the lot sizes to benchmark, in vehicles.
 func benchSizes() []int {
 	if testing.Short() {
 		return []int{1_000, 100_000}
@@ -96,7 +95,6 @@ func BenchmarkJoin(b *testing.B) {
 	})
 }
 
-// BenchmarkJoinKnown measures the cost of a duplicate delivery.
 func BenchmarkJoinKnown(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, ms := filledDocument(NewReplica("curly", 1), n)
@@ -148,7 +146,7 @@ func BenchmarkSince(b *testing.B) {
 	})
 }
 
-// BenchmarkState measures how long taking a full state holds up writers.
+// BenchmarkState measures State, during which the document can't be written to.
 func BenchmarkState(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -265,7 +263,6 @@ func BenchmarkFill(b *testing.B) {
 	})
 }
 
-// BenchmarkRead lists every vehicle, sorted by plate.
 func BenchmarkRead(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)

@@ -25,8 +25,8 @@ func TestChainDeliveredBackwardsKeepsItsLastValue(t *testing.T) {
 	})
 }
 
-// Each mutation comes from a different replica and supersedes only the previous one. The first entry must be removed in
-// any delivery order, even though the exit doesn't list it.
+// Three replicas each make one mutation, which supersedes only the one before it. The lot must end up empty in any
+// delivery order, even though the final exit doesn't supersede the first entry directly.
 func TestChainOverReplicasDeliveredBackwardsLeavesNothing(t *testing.T) {
 	a, b, c := doc(curly), doc(larry), doc(moe)
 	s1 := a.Enter(t0, "ABC", 1)
@@ -142,7 +142,6 @@ func TestDigestsOfDifferentDocumentsDiffer(t *testing.T) {
 	}
 }
 
-// firstEntry returns replica r's first mutation, an entry for plate A.
 func firstEntry(r Replica) Mutation { return doc(r).Enter(t0, "A", 1) }
 
 func TestEntriesSurviveARestartOfTheirNode(t *testing.T) {

@@ -34,8 +34,8 @@ func TestClocksNeverOverrideCausality(t *testing.T) {
 	}
 }
 
-// Causality alone must decide which values survive. Even forged stamps must not revive a superseded value or remove a
-// concurrent one.
+// Causality alone must decide which values survive. Whatever their timestamps, superseded values must stay removed and
+// concurrent ones must be kept.
 func TestStampsOnlyRankConcurrentValues(t *testing.T) {
 	a := doc(curly)
 	enter, set := a.Enter(t0, "ABC", 1), a.Set(t0, "spaces", []byte("1"))
@@ -84,8 +84,8 @@ func TestNewStampIsHigherThanThoseSeen(t *testing.T) {
 	}
 }
 
-// Every replica must show an entry's time as the origin's clock gave it, however wrong that clock is. Times outside the
-// encodable range are clamped.
+// Every replica must show the time at which a vehicle entered according to the clock of the replica that recorded it,
+// however wrong that clock is. Times outside the encodable range are clamped.
 func TestSinceIsTheWallTimeOfTheOrigin(t *testing.T) {
 	for _, tc := range []struct{ clock, shown time.Time }{
 		{t0.AddDate(-30, 0, 0), t0.AddDate(-30, 0, 0)},
@@ -126,8 +126,8 @@ func TestReplicasCanWriteAfterTheHighestStamp(t *testing.T) {
 	})
 }
 
-// If two siblings come from the same replica and have equal stamps, the higher sequence number must win in either
-// delivery order.
+// If two conflicting entries come from the same replica and have equal stamps, the one with the higher sequence number
+// must win in either delivery order.
 func TestSequenceNumberDecidesBetweenEqualStampsOfAReplica(t *testing.T) {
 	a := doc(curly)
 	e1 := a.Enter(t0.AddDate(9000, 0, 0), "ABC", 1)

@@ -44,7 +44,6 @@ func TestDecodeReturnsEncodedMutations(t *testing.T) {
 	}
 }
 
-// Encoded mutations must stay within a size budget, both alone and in batches.
 func TestSizeOfDeltas(t *testing.T) {
 	now := time.Date(2026, 11, 20, 12, 0, 0, 0, time.UTC)
 	d := New(NewReplica("larry", math.MaxUint64), DefaultLog)
@@ -97,8 +96,8 @@ func TestPackFillsDeltasUpToItsLimit(t *testing.T) {
 	}
 }
 
-// A delta's replica count takes an extra byte at 32 replicas and another at 4096. Around those boundaries, Pack must
-// stay within its limit and still include any mutation that fits with two bytes to spare.
+// The number of replicas in a delta is encoded as a varint, which grows by a byte at 32 replicas and again at 4096. Around
+// those boundaries, Pack must not exceed its limit, or leave out a mutation that would fit with two bytes to spare.
 func TestPackWithManyReplicas(t *testing.T) {
 	var ms []Mutation
 	for i := range 4200 {
@@ -191,7 +190,7 @@ func TestTruncatedDeltasAreRefused(t *testing.T) {
 	}
 	whole := Encode(sampleMutations())
 	for n := range whole {
-		// A delta truncated at a mutation boundary is still valid.
+		// Decode may succeed, because a delta truncated between two mutations is still valid.
 		ms, err := Decode(whole[:n])
 		if err != nil && (!isMalformed(err) || ms != nil) {
 			t.Errorf("cut at %d: %d mutations, %v", n, len(ms), err)

@@ -31,7 +31,8 @@ func Example() {
 	// after: 2 2 true
 }
 
-// An exit only removes the entries that its replica has observed, so a concurrent entry survives (add wins).
+// An exit removes only the entries that its replica has seen. Here gary records a second entry for a vehicle while
+// larry records its exit, so the vehicle stays in the lot (add wins).
 func ExampleDocument_Exit() {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	gary := crdt.New(crdt.NewReplica("gary", 2), crdt.DefaultLog)
@@ -51,7 +52,8 @@ func ExampleDocument_Exit() {
 	// true
 }
 
-// A replica decodes a delta from the network and checks each mutation before joining it.
+// To apply a delta from a peer, decode it, then check and join each mutation. Joinable reports whether the mutations
+// are usable despite an error from Decode.
 func ExampleDecode() {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	gary := crdt.New(crdt.NewReplica("gary", 2), crdt.DefaultLog)

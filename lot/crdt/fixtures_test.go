@@ -17,7 +17,6 @@ var (
 
 func doc(r Replica) *Document { return New(r, DefaultLog) }
 
-// docWith returns a document for replica r that has joined ms in order.
 func docWith(r Replica, ms ...Mutation) *Document {
 	d := doc(r)
 	for _, m := range ms {

@@ -12,10 +12,11 @@ import (
 	"parking/lot/wire"
 )
 
-// The fuzz targets decode arbitrary bytes. Whatever they accept must not be much larger than the input, must survive a
-// round trip, and must preserve the invariants of a document that joins it.
+// The fuzz targets feed arbitrary bytes to the decoders. If decoding succeeds, the result must not be much larger than
+// the input and must survive a round trip. Joining it must not break a document's invariants.
 
-// variedDocument returns a document with vehicles, conflicts, registers, gaps and early removals.
+// variedDocument returns a document with vehicles, conflicts, registers, a gap in its version, and an exit whose entry
+// hasn't arrived.
 func variedDocument() *Document {
 	d := docWith(moe, sampleMutations()...)
 	d.Enter(t0, "OWN", 3)
@@ -189,7 +190,7 @@ func FuzzState(f *testing.F) {
 	})
 }
 
-// countHeld returns the number of live dots that s lists without their values.
+// countHeld returns the number of entries that s lists by dot alone, on the assumption that the receiver has them.
 func countHeld(s *State) (n int) {
 	for range s.held.all {
 		n++
@@ -197,7 +198,6 @@ func countHeld(s *State) (n int) {
 	return n
 }
 
-// decodeState decodes a sequence of length-prefixed chunks. It returns nil if they are malformed.
 func decodeState(t *testing.T, data []byte) *State {
 	var st Stager
 	for r := bytes.NewReader(data); r.Len() > 0; {

@@ -10,7 +10,7 @@ import (
 	"parking/lot"
 )
 
-// invalid lists ways to give one mutation of a well-formed delta an invalid value.
+// Each case in invalid corrupts one of the sample mutations so that it can still be parsed, but its value is invalid.
 var invalid = map[string]struct {
 	at     int // index into sampleMutations()
 	change func(m *Mutation)
@@ -31,7 +31,8 @@ var invalid = map[string]struct {
 	"register's value too big": {4, func(m *Mutation) { m.Value = make([]byte, MaxValue+1) }},
 }
 
-// Decode must strip an invalid value but keep its dot and what it supersedes, leaving the rest of the delta intact.
+// Decode must replace a mutation that has an invalid value with an exit that has the same dot and supersedes the same
+// dots. The rest of the delta must be unaffected.
 func TestInvalidValueIsLeftOut(t *testing.T) {
 	for name, c := range invalid {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +62,7 @@ func TestInvalidValueIsLeftOut(t *testing.T) {
 }
 
 // Replicas must converge even if one of them records an invalid entry. The receiver treats the entry as removed, and
-// that removal reaches the origin.
+// the removal then replicates back to the sender.
 func TestReplicasConvergeAfterAnInvalidEntry(t *testing.T) {
 	for _, byState := range []bool{false, true} {
 		origin, other := doc(larry), doc(curly)

@@ -85,7 +85,6 @@ func violation(d *Document) string {
 	return logViolation(d)
 }
 
-// entriesViolation is like violation, for the entries and their indexes.
 func entriesViolation(e *entries) string {
 	plates := make(map[lot.Plate]bool)
 	var live hashSum
@@ -139,7 +138,6 @@ func entriesViolation(e *entries) string {
 	return ""
 }
 
-// logViolation is like violation, for the log.
 func logViolation(d *Document) string {
 	for place := range d.log.size {
 		if dot := d.log.at(place).Dot; int(d.log.index.find(dot)) != place+1 || !d.seen.Contains(dot) {

@@ -35,7 +35,6 @@ func drawHistory(t *rapid.T) []Mutation {
 	return all
 }
 
-// drawSome returns a random subset of all, shuffled.
 func drawSome(t *rapid.T, label string, all []Mutation) []Mutation {
 	return rapid.Permutation(all).Draw(t, label)[:rapid.IntRange(0, len(all)).Draw(t, label)]
 }

@@ -31,8 +31,8 @@ func TestLogNeverExceedsItsBound(t *testing.T) {
 	}
 }
 
-// The log must keep the most recent mutations, whichever replica made them. A peer that is exactly a full log behind
-// must still get a delta, and one that is further behind a full state.
+// The log must keep the most recent mutations, whichever replica made them. A peer that is behind by no more than the
+// log's capacity must get a delta. A peer that is further behind must get a full state.
 func TestLogKeepsTheLatestMutations(t *testing.T) {
 	const capacity = 64
 	d, writers := New(moe, capacity), []*Document{doc(curly), doc(larry)}
@@ -74,7 +74,8 @@ func TestLogContinuesAfterAStateClosesAGap(t *testing.T) {
 	}
 }
 
-// Mutations that arrived in a state aren't in the log, so a peer that is missing them must be sent a state too.
+// Mutations that arrived as part of a full state aren't in the log, so a peer that is missing them must also be sent a
+// full state.
 func TestLogLacksDotsFromAState(t *testing.T) {
 	a := doc(curly)
 	m1, m2, m3 := a.Enter(t0, "A", 1), a.Enter(t0, "B", 1), a.Enter(t0, "C", 1)
@@ -93,7 +94,7 @@ func TestLogLacksDotsFromAState(t *testing.T) {
 	}
 }
 
-// Since must not resend mutations that the peer already has beyond a gap.
+// If a peer has received mutations out of order, Since must send only the missing ones, not everything after the first gap.
 func TestSinceLeavesOutDotsBeyondAGap(t *testing.T) {
 	a := doc(curly)
 	var ms []Mutation
@@ -105,7 +106,7 @@ func TestSinceLeavesOutDotsBeyondAGap(t *testing.T) {
 	if want := []Dot{ms[1].Dot, ms[3].Dot, ms[4].Dot, ms[6].Dot, ms[8].Dot}; state != nil || !slices.Equal(dotsOf(delta), want) {
 		t.Errorf("Since returns %v, not %v", dotsOf(delta), want)
 	}
-	// Gaps on the sender's side must not stop it from sending what it has.
+	// A sender that is itself missing mutations must still send the ones that it has.
 	b := docWith(moe, ms[1], ms[3], ms[5], ms[8])
 	if delta, _ := b.Since(v); !slices.Equal(dotsOf(delta), []Dot{ms[1].Dot, ms[3].Dot, ms[8].Dot}) {
 		t.Errorf("Since returns %v", dotsOf(delta))
@@ -127,7 +128,7 @@ func TestSinceWithAForgedVersion(t *testing.T) {
 		t.Errorf("Since(forged version) returned the mutations %v, want %v", got, want)
 	}
 
-	// The same goes for a forged version that arrives in a state.
+	// Joining a state with the forged version must not corrupt the document either.
 	b.JoinState(&State{Version: ahead, entries: newEntries()})
 	checkInvariants(t, b)
 	if delta, state := b.Since(Version{}); state == nil {

@@ -17,7 +17,8 @@ func (m model) copy() model    { return maps.Clone(m) }
 func (m model) add(o model)    { maps.Copy(m, o) }
 func (m model) has(d Dot) bool { _, ok := m[d]; return ok }
 
-// live returns the entries and register writes that nothing in m supersedes, highest rank first.
+// live returns the entries and register writes that nothing in m supersedes, sorted so that the winner of a conflict
+// comes first.
 func (m model) live() []Mutation {
 	superseded := m.superseded()
 	var live []Mutation
@@ -42,7 +43,6 @@ func (m model) superseded() map[Dot]struct{} {
 	return all
 }
 
-// vehicles returns the vehicles that the document must show.
 func (m model) vehicles() map[lot.Plate]lot.Vehicle {
 	all := make(map[lot.Plate]lot.Vehicle)
 	for _, mu := range m.live() {
@@ -99,7 +99,6 @@ type modelRow struct {
 	cloud []uint64
 }
 
-// without returns the dots of m that are not in o.
 func (m model) without(o model) map[Dot]struct{} {
 	lack := make(map[Dot]struct{})
 	for dot := range m {

@@ -33,7 +33,8 @@ type parcel struct {
 	model model // the mutations that the parcel conveys
 }
 
-// A snapshot pairs a Version with a copy of the model taken at the same moment, to detect later writes to the Version.
+// A snapshot pairs a Version with a copy of the model from the same moment, so that checkPairs can tell if the Version
+// is modified later.
 type snapshot struct {
 	version Version
 	model   model

@@ -82,7 +82,7 @@ func (w *world) joinState(n *node, s *State, seen model) {
 	w.checkNode(n)
 }
 
-// pull runs one round of anti-entropy, checking that a delta contains exactly the missing mutations.
+// pull runs one round of anti-entropy. If Since returns a delta, it must contain exactly the missing mutations.
 func (w *world) pull(to, from *node) {
 	if to == from {
 		return

@@ -78,8 +78,8 @@ func TestSinceReturnsAStateIfTheLogLacksOneReplica(t *testing.T) {
 	}
 }
 
-// Since must add up the mutations of all replicas when it chooses between a delta and a full state. One replica's 600
-// are few enough for a delta, but 1200 are not.
+// When Since chooses between a delta and a full state, it must count the missing mutations of all replicas together.
+// Here each replica makes 600. That is few enough for a delta, but 1200 is not.
 func TestSinceCountsTheMutationsOfAllReplicas(t *testing.T) {
 	a, b := doc(curly), doc(larry)
 	for range 300 {

@@ -45,7 +45,7 @@ func TestStateContainsEarlyRemovals(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)
 	exit := docWith(moe, enter).Exit(t0, "ABC", 1)
-	b := docWith(larry, exit) // b has only the exit
+	b := docWith(larry, exit) // b has the exit, but not the entry that it removes
 	c := doc(NewReplica("shemp", 4))
 	c.JoinState(recodeState(t, b.State()))
 	if got := c.Join(enter); got != Overtaken {
@@ -79,8 +79,8 @@ func TestEarlyRemovalPreventsAValueFromAState(t *testing.T) {
 	verify(t, b, modelOf(enter, exit))
 }
 
-// When an exit overtakes its entry, the document remembers it as an early removal. It must forget that once it has seen
-// the entry's dot, even if only in a state's version.
+// If an exit arrives before its entry, the document keeps the entry's dot as an early removal. It must discard that
+// record on joining a state whose version includes the dot, even though the entry itself never arrives.
 func TestEarlyRemovalEndsWhenAStateHasItsDot(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)
@@ -90,8 +90,8 @@ func TestEarlyRemovalEndsWhenAStateHasItsDot(t *testing.T) {
 	verify(t, b, modelOf(enter, exit))
 }
 
-// A state doesn't list what its values supersede. The receiver must infer that from dots that are in the state's
-// version but have no value.
+// A state doesn't list what its values supersede. If a dot is in the state's version but its value isn't in the state,
+// the receiver must infer that the value was superseded.
 func TestValuesInAStateStillSupersedeOthers(t *testing.T) {
 	a := doc(curly)
 	s1, s2 := a.Set(t0, "gates", []byte("1")), a.Set(t0, "gates", []byte("2"))
@@ -193,7 +193,7 @@ func TestCheckRefusesDotsThatTheReplicaNeverIssued(t *testing.T) {
 		}
 		b.JoinState(s)
 		checkInvariants(t, b)
-		wantInLot(t, b, "HONEST") // the rest of the state is joined
+		wantInLot(t, b, "HONEST") // the genuine part of the state must still be joined
 		wantNotInLot(t, b, "B")
 		wantNotInLot(t, b, "C")
 		if next := b.Enter(t0, "NEXT", 1); next.Dot.Seq != issued.Dot.Seq+1 {
@@ -235,7 +235,7 @@ func TestCheckAcceptsIssuedDotsInAnyOrder(t *testing.T) {
 	}
 }
 
-// Read-only methods must never write. This test relies on the race detector.
+// Methods that only read a document must be safe to call concurrently. This test relies on the race detector.
 func TestConcurrentReaders(t *testing.T) {
 	d := variedDocument()
 	want := d.Digest()

@@ -45,8 +45,8 @@ func TestLargeStatesArriveInChunks(t *testing.T) {
 	}
 }
 
-// To save bandwidth, a state tailored to a peer must omit the entries that the peer has already seen, and list just
-// their dots.
+// To save bandwidth, a state sent to a peer must contain only the dots, not the values, of entries that the peer has
+// already seen.
 func TestStateForAPeerHasOnlyNewValues(t *testing.T) {
 	for _, seen := range []int{0, 1, 5000, 9999, 10000} {
 		a := New(curly, 16)
@@ -81,7 +81,7 @@ func TestStateForAPeerHasOnlyNewValues(t *testing.T) {
 		if b.Taken() != a.Taken()+1 || !b.Covers(a.Version()) {
 			t.Errorf("a peer that has seen %d has %d vehicles, not %d", seen, b.Taken(), a.Taken()+1)
 		}
-		// A tailored state is unusable by a peer that hasn't seen the omitted values.
+		// A different peer, which hasn't seen the omitted values, must reject such a state.
 		state = recodeState(t, a.State().For(a.Version()))
 		c := doc(moe)
 		if err := c.CheckState(state); !isMalformed(err) {
@@ -131,7 +131,7 @@ func TestChunksStopWithTheLoop(t *testing.T) {
 	for i := range 2 * chunkItems {
 		a.Enter(t0, lot.Plate(fmt.Sprint("P", i)), 1)
 	}
-	for last := range 3 { // the version, then two chunks of entries
+	for last := range 3 { // stop at each of the three chunks in turn
 		n := 0
 		for range a.State().Chunks {
 			if n == last {
@@ -153,7 +153,7 @@ type plainState struct {
 	rawHeld, rawEarly []byte // if set, used instead of encoding held and early
 }
 
-// validState returns a state with entries, registers, held dots and early removals.
+// validState returns a well-formed state with entries and registers, and with dots in both held and early.
 func validState() plainState {
 	a := docWith(moe, sampleMutations()...)
 	m := doc(NewReplica("shemp", 4)).Exit(t0, "X", 1)

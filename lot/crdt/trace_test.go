@@ -11,8 +11,8 @@ import (
 	"parking/lot"
 )
 
-// describeTraces summarizes each trace as its dot, its kind (1 for an entry, 2 for an exit) and flags. For example, "c1
-// 1 <l1" is curly's first mutation, an entry that larry's first one superseded.
+// describeTraces formats each trace as its dot, its kind (1 for an entry, 2 for an exit) and flags. In "c1 1 <l1", c1
+// is curly's first mutation, 1 marks it as an entry, and <l1 says that larry's first mutation superseded it.
 func describeTraces(all []Trace) (lines []string) {
 	for _, t := range all {
 		line := fmt.Sprintf("%s%d %d", t.Dot.Replica.Node()[:1], t.Dot.Seq, t.Kind)
@@ -118,7 +118,6 @@ func TestMeetOfVersions(t *testing.T) {
 	})
 }
 
-// Compare must report additions and removals on both sides.
 func TestCompare(t *testing.T) {
 	a := doc(curly)
 	var first []Mutation
@@ -191,8 +190,8 @@ func TestTracesAndComparisonsEqualTheModel(t *testing.T) {
 	})
 }
 
-// addDifferences adds to want what Compare should report about a's live values: those that b hasn't seen, and entries
-// that b has removed.
+// addDifferences adds to want the differences that Compare should report for a's live values: values that b hasn't
+// seen, and entries that b has removed.
 func addDifferences(want map[string]int, side Side, a, b model) {
 	gone := b.superseded()
 	for _, m := range a.live() {
@@ -213,7 +212,7 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 			return fmt.Sprintf("%+v, which is %+v", tr, mu)
 		}
 		if tr.Live {
-			if last := len(live) - 1; last < 0 || live[last].Dot != tr.Dot { // the winner comes last
+			if last := len(live) - 1; last < 0 || live[last].Dot != tr.Dot { // Traces lists the winner last, whereas live lists it first
 				return fmt.Sprintf("%v is live or out of turn", tr.Dot)
 			}
 			live = live[:len(live)-1]
@@ -243,7 +242,7 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 	return ""
 }
 
-// BenchmarkTraces measures how long Traces holds up writers when the log is full.
+// BenchmarkTraces measures Traces on a full log. The document can't be written to during the call.
 func BenchmarkTraces(b *testing.B) {
 	d, o := New(moe, DefaultLog), doc(curly)
 	for i := range DefaultLog / 2 {

@@ -20,7 +20,6 @@ func marshal(t failer, m proto.Message) []byte {
 	return data
 }
 
-// decodeDelta is like Decode, but fails the test on any error.
 func decodeDelta(t failer, delta []byte) []Mutation {
 	t.Helper()
 	ms, err := Decode(slices.Clone(delta))
