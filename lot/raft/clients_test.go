@@ -11,8 +11,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// An operation is a client request in Porcupine's history. Its Input is a plate prefixed with + (enter), - (exit) or ?
-// (read).
+// An operation is a client request, as recorded for the Porcupine linearizability checker. Its Input is a plate
+// prefixed with + (enter), - (exit) or ? (read).
 type operation = porcupine.Operation
 
 // plateModel is the sequential specification for a single plate. Whether the lot is full depends on the other plates,
@@ -41,7 +41,7 @@ var plateModel = porcupine.Model{
 		case "out":
 			return command == '-' && !isIn, in
 		}
-		return output == in, in // a read's result
+		return output == in, in // a read must report whether the vehicle is in the lot
 	},
 }
 
@@ -76,7 +76,7 @@ func (w *world) client(id int, until time.Time) {
 		if !isDone && !p.isDead && p.pauses == 0 && p.resumed.Before(began) {
 			w.fail("%d does not answer", p.number)
 		}
-		finish(nil, ErrUnknown) // a dead process may or may not have carried it out
+		finish(nil, ErrUnknown) // the request timed out, so its outcome is unknown
 	})
 	plate := strconv.Itoa(w.rng.IntN(8))
 	if w.rng.IntN(3) == 0 {
@@ -88,7 +88,8 @@ func (w *world) client(id int, until time.Time) {
 	}
 }
 
-// tick returns a logical timestamp for a call or return, since several can share one instant of virtual time.
+// tick returns the next logical timestamp. Virtual time can't order calls and returns, because several may happen at
+// the same instant.
 func (w *world) tick() int64 {
 	w.count++
 	return int64(w.count)

@@ -17,14 +17,13 @@ func playWithDisks(t *testing.T, rounds int, f func(*world)) {
 	})
 }
 
-// follower returns a live voter that isn't the leader.
 func (w *world) follower() *proc {
 	all := w.living()
 	return all[slices.IndexFunc(all, func(p *proc) bool { return p.isVoter && p.leader != p.id })]
 }
 
-// The history must stay linearizable through power cuts on any number of processes, even mid-fsync, combined with link
-// and disk failures. The group must recover once the processes are back.
+// The clients' history must stay linearizable while links and disks fail and any number of processes lose power, even
+// during an fsync. The group must recover once the processes are back.
 func TestPowerCuts(t *testing.T) {
 	playWithDisks(t, 8, func(w *world) {
 		w.network = randomNetwork(w.rng)
@@ -83,7 +82,7 @@ func TestPowerCutDuringFounding(t *testing.T) {
 	})
 }
 
-// An acknowledged command must survive an immediate power cut on every process, whichever majority comes back.
+// If every process loses power just after a command is acknowledged, the command must survive, whichever majority restarts.
 func TestConfirmedCommandSurvivesPowerCut(t *testing.T) {
 	playWithDisks(t, 20, func(w *world) {
 		w.startGroup(3)
@@ -134,7 +133,7 @@ func TestVoteSurvivesPowerCut(t *testing.T) {
 	})
 }
 
-// A restarted member's new batches must not be mistaken for duplicates of its earlier ones.
+// The writes that a member proposes after a restart must not be dropped as duplicates of those that it proposed before.
 func TestWritesAfterRestart(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -148,14 +147,15 @@ func TestWritesAfterRestart(t *testing.T) {
 	})
 }
 
-// A ReadIndex response meant for a member's previous process must not satisfy a read after the restart. Its index may
-// predate a write that has since been acknowledged.
+// A member that has restarted must ignore a delayed ReadIndex response to a request from before the restart. Otherwise
+// a read could miss a write that was acknowledged in between.
 func TestLateAnswerToFormerProcess(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
 		leader, p := w.leader(), w.follower()
 		read := func(answer func(error)) { w.step(p, Input{Reads: []*Read{{Answer: answer}}}) }
-		for range 10 { // give the late response a high request number
+		// A response also answers all lower-numbered requests, so give the delayed one a high number.
+		for range 10 {
 			read(func(error) {})
 			w.run(100 * time.Millisecond)
 		}
@@ -184,8 +184,8 @@ func TestLateAnswerToFormerProcess(t *testing.T) {
 	})
 }
 
-// A voter with a disk may come back, so it must keep its vote for restartTimeout after it dies or leaves. After that a
-// learner replaces it, and it can only rejoin as a learner.
+// A voter with a disk may come back, so it must keep its vote for restartTimeout after it dies or leaves. A learner
+// must then replace it, and the old voter must rejoin as a learner.
 func TestVoterWithDiskIsReplacedLate(t *testing.T) {
 	playWithDisks(t, 6, func(w *world) {
 		w.startGroup(4)
@@ -224,8 +224,8 @@ func TestDiskOfOtherGroup(t *testing.T) {
 	})
 }
 
-// If no user ever wrote to the group on a process's disk, the process must join the running group instead, and stay in
-// it after another restart.
+// If a process's disk belongs to an old group that no user ever wrote to, the process must join the running group
+// instead. It must still be in that group after another restart.
 func TestUnchangedDiskOfOtherGroup(t *testing.T) {
 	playWithDisks(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -248,8 +248,8 @@ func TestUnchangedDiskOfOtherGroup(t *testing.T) {
 	})
 }
 
-// A process that missed all its group's writes must not switch to another group, because a peer that has those writes
-// needs its vote.
+// A process that was down during all its group's writes sees the group as unused. It must still not switch to another
+// group, because a peer that has those writes needs its vote.
 func TestUnchangedDiskOfChangedGroup(t *testing.T) {
 	playWithDisks(t, 10, func(w *world) {
 		w.startGroup(3)

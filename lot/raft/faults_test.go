@@ -111,7 +111,7 @@ func (w *world) disturb() {
 		w.pause(p, d)
 	case kind < 4:
 		w.isolate(p, d, kind != 1, kind != 2)
-	case !w.isWhole(): // another death could cost the quorum
+	case !w.isWhole(): // skip the fault, since losing another process could cost the quorum
 	case kind == 4:
 		w.kill(p)
 		w.start()
@@ -121,8 +121,8 @@ func (w *world) disturb() {
 	}
 }
 
-// isWhole reports whether it is safe to kill a voter: there are enough of them, and all are alive and agree on the
-// configuration.
+// isWhole reports whether it is safe to kill a voter: there are at least three voters, all of which are alive and agree
+// on the configuration.
 func (w *world) isWhole() bool {
 	all := w.living()
 	latest := slices.MaxFunc(all, func(a, b *proc) int { return int(a.applied) - int(b.applied) })

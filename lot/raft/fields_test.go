@@ -39,8 +39,8 @@ func eachField[S any](f func(name string, only S)) {
 	}
 }
 
-// A Loop coalesces the inputs that arrive while its member is busy. No field may be lost, even if empty inputs come
-// before or after.
+// A Loop merges the inputs that arrive while its member is busy. Merging an input with empty ones must not lose any of
+// its fields.
 func TestCombinedInputs(t *testing.T) {
 	eachField(func(name string, only Input) {
 		if reflect.DeepEqual(only, Input{}) {
@@ -63,7 +63,7 @@ func TestCombinedInputs(t *testing.T) {
 	})
 }
 
-// The loop only reports a status that has changed, so the comparison must cover every field except Heard.
+// A Loop reports its status only when it changes, so equalsExceptHeard must notice a change in any field but Heard.
 func TestEachFieldChangesStatus(t *testing.T) {
 	eachField(func(name string, only Status) {
 		if got := only.equalsExceptHeard(Status{}); got != (name == "Heard") || (Status{}).equalsExceptHeard(only) != got || !only.equalsExceptHeard(only) {

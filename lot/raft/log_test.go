@@ -35,7 +35,7 @@ func TestLogOutlivesALostLeader(t *testing.T) {
 	})
 }
 
-// If a new process's acknowledgement of a snapshot is lost, the leader must recover and bring it up to date.
+// A new process must catch up even if its acknowledgement of the leader's snapshot is lost.
 func TestLostConfirmationOfSnapshot(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)
@@ -79,7 +79,7 @@ func TestMemberFallsBehindAgain(t *testing.T) {
 	})
 }
 
-// A new process must not count as joined until it has applied everything the group had acknowledged.
+// A new process must not count as joined until it has applied every write that the group has acknowledged.
 func TestJoinedProcessHasLog(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.network = randomNetwork(w.rng)

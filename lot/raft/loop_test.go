@@ -94,7 +94,7 @@ func TestStatusIsReportedBeforeSending(t *testing.T) {
 	})
 }
 
-// A request counts how often it is answered. It is a read if its name begins with "read", and otherwise a write.
+// A request is a read or write that counts the answers it gets. It is a read if its name begins with "read".
 type request struct {
 	name    string
 	answers atomic.Int32
@@ -157,7 +157,8 @@ func TestRequestsWhileLoopCloses(t *testing.T) {
 	}
 }
 
-// Concurrent callers may share a Read only until the member starts it. A later caller needs a fresh response from the leader.
+// Concurrent calls to Read may share one request to the leader, but a call that begins after the request was sent must
+// make its own, or it could return stale data.
 func TestLateReadIsNotShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isCut atomic.Bool
@@ -182,8 +183,8 @@ func TestLateReadIsNotShared(t *testing.T) {
 	})
 }
 
-// On shutdown, every pending request must be answered: with ErrUnknown if it is a write that may still commit, and
-// otherwise with ErrClosed.
+// On shutdown, every pending request must be answered. A write that may still commit gets ErrUnknown, and any other
+// request gets ErrClosed.
 func TestCloseAnswersWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())

@@ -20,8 +20,8 @@ var (
 	simRounds = flag.Int("sim.rounds", 0, "number of rounds of each simulation (0: a few)")
 )
 
-// play runs a simulation once per round, each time with a different seed. Without -tags long, it runs only a twentieth
-// of the rounds. To reproduce one, pass -sim.seed and -sim.rounds=1.
+// play runs the simulation f once per round, each time with a different seed. Without -tags long, it runs only a
+// twentieth of the rounds. To reproduce a round, pass -sim.seed and -sim.rounds=1.
 func play(t *testing.T, rounds int, f func(*world)) {
 	seed := testkit.SeedFrom(t, *simSeed)
 	if !testkit.Long {
@@ -48,7 +48,7 @@ func (w *world) disturbClients() {
 	w.runUntil(10*time.Second, "equal states", w.isConverged)
 }
 
-// The history must stay linearizable while processes die, leave, pause or lose links, in groups of three to seven.
+// The clients' history must stay linearizable while processes die, leave, pause or lose links, in groups of three to seven.
 func TestRounds(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.network = randomNetwork(w.rng)
@@ -113,8 +113,8 @@ func TestPeerWithIDOfLeader(t *testing.T) {
 	}
 }
 
-// If the founder pauses for so long that its second voter abandons the group, it must stop waiting for that voter when
-// it resumes.
+// The process that bootstrapped the group pauses while promoting a second voter, for so long that the voter gives up
+// and leaves. On resuming, the founder must not wait for that voter forever.
 func TestFounderPauses(t *testing.T) {
 	play(t, 60, func(w *world) {
 		var founder *proc
@@ -122,7 +122,7 @@ func TestFounderPauses(t *testing.T) {
 		w.network.isLost = func(from *proc, f Frame) bool {
 			entries := f.message.GetEntries()
 			if founder == nil && len(entries) > 0 && entries[len(entries)-1].GetType() == raftpb.EntryConfChangeV2 && len(from.conf.learners) > 0 {
-				founder = from // it is promoting a learner
+				founder = from // the first process to promote a learner
 				w.after(delay, func() { w.pause(from, orphanDelay+time.Duration(w.rng.IntN(3000))*time.Millisecond) })
 			}
 			return false
@@ -164,7 +164,6 @@ func TestSurvivorRefuses(t *testing.T) {
 	})
 }
 
-// A lone process must refuse reads and writes immediately.
 func TestOneProcessRefuses(t *testing.T) {
 	w := newWorld(t, 1)
 	p, refusals := w.start(), 0
@@ -183,8 +182,8 @@ func TestOneProcessRefuses(t *testing.T) {
 	}
 }
 
-// A founder whose messages are all lost is its group's only voter. It must not accept writes, because it may yet have
-// to abandon that group for another.
+// A process that bootstraps a group but can't reach anyone remains its only voter. It must refuse writes, because it
+// may later have to abandon that group for another.
 func TestFounderAloneRefuses(t *testing.T) {
 	w := newWorld(t, 1)
 	w.network.loss = 1
@@ -202,8 +201,8 @@ func TestFounderAloneRefuses(t *testing.T) {
 	w.runUntil(5*time.Second, "one group of all", w.isOneGroup)
 }
 
-// A rolling restart kills the next process as soon as the newest one reports that the group can tolerate a failure. By
-// then, the group must not depend on a dead process's vote.
+// A rolling restart kills the next process as soon as the newest one reports canTolerateFailure. The group must keep
+// accepting writes, so by then it must not depend on a dead process's vote.
 func TestReplaceEachProcess(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.startGroup(3)
@@ -220,7 +219,8 @@ func TestReplaceEachProcess(t *testing.T) {
 	})
 }
 
-// Learners never campaign, but one that stops hearing from the leader must still report that it has none.
+// A learner never starts an election, but it must still notice when the leader goes silent and report that there is no
+// leader.
 func TestSilentLearner(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(4)
@@ -248,7 +248,7 @@ func TestReadAtFormerLeader(t *testing.T) {
 				w.fail("the former leader answers a read without the vehicle")
 			}
 		}}
-		former.missed = slices.Insert(former.missed, 0, Input{Reads: []*Read{read}}) // ahead of any queued message
+		former.missed = slices.Insert(former.missed, 0, Input{Reads: []*Read{read}}) // deliver the read before any news of the new leader
 		w.runUntil(10*time.Second, "an answer", func() bool { return isAnswered })
 	})
 }

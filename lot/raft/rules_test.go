@@ -14,7 +14,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// While the members are repeatedly isolated in turn, every request must get exactly one answer and leave no state behind.
+// While members are isolated one after another, every request must get exactly one answer, and no member may keep any
+// record of it afterwards.
 func TestRequestsLeaveNothing(t *testing.T) {
 	play(t, 5, func(w *world) {
 		w.startGroup(5)
@@ -137,7 +138,8 @@ func TestTimesGrowWithRoundTrip(t *testing.T) {
 	}
 }
 
-// A request may wait only if the group could soon be able to answer it. Its error must say what it was waiting for.
+// A request may wait only if the group might soon be able to answer it. Otherwise it must fail immediately. In both
+// cases, the error must give the reason.
 func TestLimitOfRequests(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	three, lost := configuration{voters: []ID{1, 2, 3}}, now.Add(-newLeaderTimeout-1)
@@ -162,7 +164,7 @@ func TestLimitOfRequests(t *testing.T) {
 	}
 }
 
-// Each request must expire exactly at its deadline and get one answer. For a write that was already sent, that is ErrUnknown.
+// Each request must expire exactly at its deadline and be answered once. A write that was already sent must get ErrUnknown.
 func TestRequestsExpireAtLimit(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	const patience, limit = 5 * time.Second, 3 * time.Second
@@ -238,8 +240,9 @@ func TestWhoFoundsGroup(t *testing.T) {
 	}
 }
 
-// A member may abandon its group only if the group has acknowledged nothing, is defunct, or was superseded before the
-// member stored any of its entries.
+// A member must leave its group if the group has dissolved or too many voters have left. If the group has never had two
+// voters, the member must also leave when the founder dies, or on meeting a group that is older or in use. If another
+// group outranks its own, it must leave only if its log is empty.
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)
@@ -275,8 +278,8 @@ func TestWhoLeavesGroup(t *testing.T) {
 	}
 }
 
-// A member must remember that a voter has left, even after that process changes its ID again and stops reporting the
-// voter's ID as its former one.
+// A process that leaves its group takes a new ID and reports the old one as Former. The remaining members must remember
+// that the voter left, even after a second change of ID overwrites Former.
 func TestVoterLeavesTwice(t *testing.T) {
 	m := GroupMember{id: 1, membership: membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
@@ -286,8 +289,8 @@ func TestVoterLeavesTwice(t *testing.T) {
 	}
 }
 
-// A process reports its former ID so that others can tell that a voter has left. It must keep reporting that ID if it
-// leaves another group before storing any entries.
+// A process reports its former ID so that others can tell that a voter has left. If it then leaves a second group
+// without storing any entries, it was never a voter there, so it must keep reporting the first ID.
 func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	m := New(Config{Rand: rand.New(rand.NewPCG(1, 2))}, time.Unix(1e9, 0))
 	voter := m.id
@@ -299,8 +302,8 @@ func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	}
 }
 
-// Exactly one candidate must have priority in an election, regardless of the order in which they are seen. The lowest
-// ID goes first, and every other member must eventually get a turn.
+// To avoid split votes, exactly one candidate must have priority at a time, whatever order the candidates are seen in.
+// The lowest ID goes first, and every other member must eventually get a turn.
 func TestEachMemberGetsTurn(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	ids := []ID{1<<60 | 5, 1<<60 | 1<<40, 1<<60 | 1<<41, 3 << 60, 1 << 61}
@@ -339,7 +342,7 @@ func TestEachMemberGetsTurn(t *testing.T) {
 }
 
 // A member must encode one snapshot at a time, in the background, and reuse it until the log is compacted past it. The
-// snapshot must capture the state when it was requested, even if that changes before encoding.
+// snapshot must hold the state as of the request, even if writes are applied before it is encoded.
 func TestSnapshotIsEncodedOnce(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(3)
