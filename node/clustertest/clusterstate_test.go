@@ -27,8 +27,8 @@ func (l *lab) living() (out []*testNode) {
 	return out
 }
 
-// eventually polls holds until it returns true, and returns the virtual time that took. On timeout, it ends the test
-// with a dump of the cluster.
+// eventually polls until holds returns true, and returns the elapsed virtual time. On timeout, it fails the test and
+// prints each node's state.
 func (l *lab) eventually(within time.Duration, what string, holds func() bool) time.Duration {
 	l.t.Helper()
 	begin := time.Now()
@@ -38,8 +38,8 @@ func (l *lab) eventually(within time.Duration, what string, holds func() bool) t
 	return time.Since(begin)
 }
 
-// settled waits until every live node lists the right number of members as alive, all digests match, and each gate runs on
-// exactly one node that they all agree on. It returns the time taken. Pass 0 to assert that the cluster has already settled.
+// settled waits until all live nodes agree on the number of live members, on the digest and on each gate's owner, and
+// only that owner runs the gate. It returns the time taken. Pass 0 to assert that the cluster has already settled.
 func (l *lab) settled(within time.Duration) time.Duration {
 	l.t.Helper()
 	return l.eventually(within, "a settled cluster", func() bool {
@@ -48,7 +48,6 @@ func (l *lab) settled(within time.Duration) time.Duration {
 	})
 }
 
-// dump describes every live node, for failure messages.
 func (l *lab) dump() string {
 	var b strings.Builder
 	for _, n := range l.living() {
@@ -66,7 +65,6 @@ func (l *lab) dump() string {
 	return b.String()
 }
 
-// converged reports whether all live nodes have the same digest.
 func (l *lab) converged() bool { return sameDigest(l.living()...) }
 
 func sameDigest(nodes ...*testNode) bool {
@@ -82,7 +80,6 @@ func sameDigest(nodes ...*testNode) bool {
 // exactly once, on the node that all live nodes list as its owner.
 func (l *lab) gatesPerNode() (map[string]int, bool) { return gatesOn(l.living()...) }
 
-// gatesOn is like gatesPerNode, but considers only the given nodes.
 func gatesOn(nodes ...*testNode) (map[string]int, bool) {
 	runs := make(map[lot.GateID]string)
 	has := make(map[string]int)
@@ -110,7 +107,6 @@ func gatesOn(nodes ...*testNode) (map[string]int, bool) {
 	return has, true
 }
 
-// owner returns a live node that is running g, and fails the test if there is none.
 func (l *lab) owner(g lot.GateID) *testNode {
 	l.t.Helper()
 	for _, n := range l.living() {

@@ -15,7 +15,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// Slot i starts on port firstPort+i, and adds portStride whenever its address changes.
+// Slot i starts on port firstPort+i. Its port grows by portStride whenever it needs a new address.
 const firstPort, portStride = 7000, 20
 
 // A slot holds what a simulated node keeps across restarts.
@@ -24,7 +24,7 @@ type slot struct {
 	port       int
 	node       *testNode     // latest process, possibly dead; nil before the first launch
 	model      *modelNode    // that process's entry in faultModel
-	doomed     chan struct{} // closed when that process obeys kill-node
+	doomed     chan struct{} // closed when "kill-node" tells that process to die
 	histories  *history.Memory
 	boots      int
 	disk       *disk.Memory
@@ -33,7 +33,6 @@ type slot struct {
 
 func (x *slot) remainingHang() time.Duration { return time.Until(time.Unix(0, x.hangsUntil.Load())) }
 
-// addSlots creates the slots and draws their disk and link latencies.
 func (s *sim) addSlots() {
 	var latency [portStride][portStride]time.Duration
 	limit := pick(s.rand, 0, s.maxLatency(), s.maxLatency())
@@ -59,7 +58,6 @@ func (s *sim) addSlots() {
 	s.net.Latency = func(from, to string) time.Duration { return latency[slotAt(from)][slotAt(to)] }
 }
 
-// slotAt returns the index of the slot that owns addr.
 func slotAt(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() % portStride }
 
 // launch starts x's next process once the previous one has exited. It doesn't wait for readiness.
@@ -69,7 +67,7 @@ func (s *sim) launch(x *slot) *testNode {
 	if x.node != nil {
 		s.within(time.Minute, func() bool { return len(x.node.done) > 0 && s.isDead(x.node) })
 		time.Sleep(x.remainingHang()) // a node can't start while its disk hangs
-		x.disk = x.disk.AfterKill()   // detach from any fsync still in flight
+		x.disk = x.disk.AfterKill()   // copy the disk, so that the old process's pending fsyncs can't affect it
 		changesAddress := s.computers == pods
 		if s.computers == oneComputer {
 			changesAddress = oneIn(s.rand, 3)
@@ -144,7 +142,8 @@ func (s *sim) updateDNS() {
 	s.dns.set(nil, all...)
 }
 
-// running returns the processes that the simulation considers up. They may be paused, or have exited unnoticed.
+// running returns the processes that should be up. That includes paused ones, and any that exited on their own since
+// the last restartExited.
 func (s *sim) running() []*testNode {
 	return filter(s.living(), func(n *testNode) bool { return !n.isEnding.Load() })
 }

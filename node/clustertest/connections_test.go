@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/fault"
 )
 
-// maxDials is the most times a node may dial one address in a second. It leaves room for "kill-node", which checks
+// maxDials is the most times a node may dial one address in a second. It has to be this high because "kill-node" checks
 // every 5 ms whether its victim is gone.
 const maxDials = 300
 
@@ -33,8 +33,8 @@ func (n *testNode) watchPushes(cfg *node.Config) {
 	})
 }
 
-// allowedStreams returns, by node address, how many streams that node may keep open to each peer: one for RPCs, plus
-// one if it pushes directly.
+// allowedStreams maps each node's address to the number of streams that it may keep open per peer: one for RPCs, and a
+// second if pushesDirectly is set.
 func (l *lab) allowedStreams() map[string]int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -48,7 +48,7 @@ func (l *lab) allowedStreams() map[string]int {
 	return needs
 }
 
-// recordLoss must be called when injecting e, so that wantNoStreamLeaks can allow for packet loss.
+// recordLoss notes whether e drops packets, so that wantNoStreamLeaks can wait longer. Call it when injecting e.
 func (l *lab) recordLoss(e fault.Effect) {
 	if e.Drop > 0 {
 		l.hadLossyLink.Store(true)

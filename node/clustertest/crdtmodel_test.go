@@ -15,20 +15,20 @@ func sameDots(a, b []crdt.Dot) bool {
 	return len(a) == len(b) && every(a, func(d crdt.Dot) bool { return slices.Contains(b, d) })
 }
 
-// A crdtModel is the oracle for the CRDT ledger. It holds a checkpoint, the state on which all nodes last agreed, and the
-// requests since. It relies only on what a user could observe.
+// A crdtModel is the oracle for the CRDT ledger. It holds the last state on which all nodes agreed (the checkpoint) and
+// the requests made since. It relies only on what a user could observe.
 type crdtModel struct {
 	mu            sync.Mutex
 	requests      []*request
 	agreedLot     map[lot.Plate][]crdt.Dot // live entries at the checkpoint
-	lost          map[crdt.Dot]bool        // entries of agreedLot that died with their last replica
+	lost          map[crdt.Dot]bool        // entries of agreedLot that no surviving node has
 	agreedVersion crdt.Version             // version vector at the checkpoint
 	shortLogs     bool                     // see world.shortLogs
 	startedApart  atomic.Bool              // a node may have started without agreedLot in this phase
-	lostExits     bool                     // no survivor covers agreedVersion, so Serf may replay an entry without its exit
+	lostExits     bool                     // part of the checkpoint is lost, so Serf may replay an old entry without its exit
 	departed      map[crdt.Dot]bool        // entries removed in earlier phases
 
-	spaces, gates []int // allowed values: the checkpoint's, and any set since
+	spaces, gates []int // allowed values: the one at the checkpoint, and any set since
 	violations    []string
 }
 
@@ -64,7 +64,7 @@ func (m *crdtModel) checkAnswer(x *request) {
 	}
 }
 
-// checkSuccess checks read-your-writes, and sets x.dots to the changes that x may have made.
+// checkSuccess checks that x's change is visible on its own node, and sets x.dots to the changes that x may have made.
 func (m *crdtModel) checkSuccess(x *request) {
 	kind := crdt.Entry
 	if x.out {
@@ -81,12 +81,13 @@ func (m *crdtModel) checkSuccess(x *request) {
 			x.dots = append(x.dots, t.Dot)
 		}
 	}
-	// An exit refers to an entry, not a plate, so a node without that entry can't trace an exit made by a remote gate.
+	// An exit identifies the entry that it removes, not the plate. So if a remote gate made the exit and this node
+	// doesn't have the entry, x.after won't show the exit.
 	isGateExit := x.out && x.byGate
 	hadEntry := x.exclusive && len(liveDots(x.before)) > 0
 	mustShow := !isGateExit || hadEntry
-	// A short log may already have dropped an exit, or an entry that was removed while its request waited for a gate,
-	// acknowledgements or a slow disk.
+	// With shortLogs, an exit may already have been trimmed from the log. So may an entry, if the vehicle left while
+	// the request was still waiting for a gate, acknowledgements or a slow disk.
 	hasWaited := x.byGate || x.acks > 0 || x.end.After(x.begin)
 	mayBeRemoved := hasWaited && m.concurrentExit(x)
 	mayBeTrimmed := m.shortLogs && (x.out || mayBeRemoved)
@@ -105,7 +106,8 @@ func (m *crdtModel) checkSuccess(x *request) {
 // checkFailure checks that the reason given for an error could have been true.
 func (m *crdtModel) checkFailure(x *request) {
 	wasIn, isIn := len(liveDots(x.before)) > 0, len(liveDots(x.after)) > 0
-	// wasIn and isIn are conclusive if the node decided locally and the vehicle can't have come and gone in between.
+	// wasIn and isIn prove a refusal wrong only if the node itself refused, and the vehicle can't have come and gone
+	// during the request.
 	isConclusive := !x.byGate && (x.begin.Equal(x.end) || x.exclusive)
 	switch code := lot.CodeOf(x.err); {
 	case code == lot.Present && !x.out && x.exclusive && !m.otherEntry(x):
@@ -136,7 +138,7 @@ func (m *crdtModel) checkAcks(x *request, had int) {
 	}
 }
 
-// otherEntry reports whether a request other than x may have recorded an entry of the same plate.
+// otherEntry reports whether a request other than x may have parked the same vehicle.
 func (m *crdtModel) otherEntry(x *request) bool {
 	if len(m.agreedLot[x.plate]) > 0 {
 		return true
@@ -144,7 +146,6 @@ func (m *crdtModel) otherEntry(x *request) bool {
 	return slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && !o.out })
 }
 
-// concurrentExit reports whether an exit of x's plate overlapped x.
 func (m *crdtModel) concurrentExit(x *request) bool {
 	return slices.ContainsFunc(m.requests, func(o *request) bool {
 		overlaps := o.end.IsZero() || !o.end.Before(x.begin)
@@ -152,7 +153,8 @@ func (m *crdtModel) concurrentExit(x *request) bool {
 	})
 }
 
-// inEveryLot reports whether every replica must have x's plate: it was in the checkpoint, and nothing but x can have removed it.
+// inEveryLot reports whether x's vehicle must be parked on every replica: it was in the checkpoint, and only x can have
+// removed it.
 func (m *crdtModel) inEveryLot(x *request) bool {
 	entries := m.agreedLot[x.plate]
 	if m.startedApart.Load() || len(entries) == 0 || m.lost[entries[0]] {
@@ -161,7 +163,7 @@ func (m *crdtModel) inEveryLot(x *request) bool {
 	return !slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 
-// recordLosses excuses the loss of changes that the dead node n had and no survivor has.
+// recordLosses marks the changes that only the dead node n had as lost, so that checkAgreed doesn't require them.
 func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -193,7 +195,8 @@ func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 	}
 }
 
-// checkAgreed checks the converged state and makes it the new checkpoint. It returns the violations since the last one.
+// checkAgreed checks the state that the nodes have converged on, and makes it the new checkpoint. It returns all
+// violations found since the previous checkpoint.
 func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (violations []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -281,7 +284,7 @@ func (m *crdtModel) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version,
 			}
 		}
 	}
-	// Requests with an unknown outcome may still take effect, even a minute later on a link with 50% loss.
+	// Keep requests with an unknown outcome. They may still take effect, even a minute later on a link with 50% loss.
 	m.requests = slices.DeleteFunc(m.requests, func(x *request) bool { return x.accepted() || x.refused() })
 	m.agreedLot = now
 	m.agreedVersion = seen

@@ -11,14 +11,15 @@ import (
 	"parking/node/lab/fault"
 )
 
-// A faultModel is a centralized reference implementation of the fault commands, as the manual specifies them.
+// A faultModel predicts which faults are active after each fault command, according to the manual.
 type faultModel struct {
 	nodes        map[string]*modelNode // running or paused
 	faults       []*modelFault
 	isCatchingUp bool // an awake node may have missed a fault command
 }
 
-// asleep is the value of modelNode.pause while the node's computer sleeps. Commands can neither list nor end that pause.
+// asleep is the value of modelNode.pause while the node's computer sleeps. Unlike a "pause", sleep can't be listed or
+// ended by a command.
 const asleep = "asleep"
 
 type modelNode struct {
@@ -27,7 +28,7 @@ type modelNode struct {
 	until   time.Time // when the pause expires; zero if never
 	clock   string    // the command that skewed the clock, or ""
 	offset  time.Duration
-	mayHave map[lot.Plate]bool // markers that could have reached this process; see checkMarkers
+	mayHave map[lot.Plate]bool // marker vehicles that could have reached this process; see checkMarkers
 }
 
 type modelFault struct {
@@ -36,7 +37,6 @@ type modelFault struct {
 	missedBy map[*modelNode]bool // processes that may not know of the fault yet
 }
 
-// awake returns the unpaused nodes, sorted.
 func (m *faultModel) awake() []string {
 	names := slices.Sorted(maps.Keys(m.nodes))
 	return filter(names, func(name string) bool { return m.nodes[name].pause == "" })
@@ -138,8 +138,8 @@ func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	return e, isEnforced
 }
 
-// propagate adds to mayHave the markers that could reach each node without crossing an enforced cut. Paused nodes
-// count, since their sockets buffer data.
+// propagate spreads each node's mayHave to every node that it can reach. A cut blocks the way only if one of its
+// endpoints knows about it. Paused nodes receive too, since their sockets buffer data.
 func (m *faultModel) propagate() {
 	for range m.nodes {
 		for from, a := range m.nodes {

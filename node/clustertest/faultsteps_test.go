@@ -21,7 +21,8 @@ func (s *sim) shuffled() []string {
 	return names
 }
 
-// command runs a command at the named node. An error fails the test, but overlapping worlds tolerate any except lot.Range.
+// command runs a command on the node named at. Any error fails the test, unless steps run concurrently, in which case
+// only lot.Range does.
 func (s *sim) command(at, text string, run func(context.Context, *testNode) error) {
 	s.logf("%s> %s", at, text)
 	n := s.get(at)
@@ -40,7 +41,8 @@ func (s *sim) command(at, text string, run func(context.Context, *testNode) erro
 	})
 }
 
-// missedCommand is like command, but sometimes unplugs another node for the duration, so that it has to catch up later.
+// missedCommand is like command, but sometimes disconnects another node, which misses the command and has to catch up
+// later. It returns that node's name, or "".
 func (s *sim) missedCommand(at, text string, run func(context.Context, *testNode) error) (unplugged string) {
 	other := pick(s.rand, s.faults.awake()...)
 	mayMiss := s.pace == stepwise && other != at && !s.faults.isCatchingUp
@@ -56,7 +58,6 @@ func (s *sim) missedCommand(at, text string, run func(context.Context, *testNode
 	return unplugged
 }
 
-// inject applies a link fault to both the cluster and the model.
 func (s *sim) inject(at, text string, links map[fault.Link]fault.Effect) {
 	if len(links) == 0 {
 		return
@@ -88,13 +89,13 @@ func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect
 	return links
 }
 
-// known returns, in random order, the nodes that a command typed at the given node can refer to.
+// known returns the nodes for which s.knows(at, name) is true, in random order.
 func (s *sim) known(at string) []string {
 	return filter(s.shuffled(), func(name string) bool { return s.knows(at, name) })
 }
 
-// knows reports whether node at should know name's current process. News of a restart may lag, except on one computer
-// in a stepwise world.
+// knows reports whether a command on the node named at can refer to name's current process. A node may not have heard
+// of a restart yet, unless all nodes share a computer and the pace is stepwise.
 func (s *sim) knows(at, name string) bool {
 	if name == at || (s.computers == oneComputer && s.pace == stepwise) {
 		return true
@@ -131,7 +132,8 @@ func (s *sim) cutLinks(at string) {
 
 func (s *sim) degradeLinks(at string) {
 	e := pick(s.rand, []fault.Effect{{Dup: 1}, {Delay: 7 * time.Millisecond}, {Delay: maxDelay}, {Delay: maxDelay}}...)
-	if s.pace == overlapping { // checkLinks doesn't run in this world, so effects can be probabilistic
+	// When steps overlap, checkLinks doesn't compare links with the model, so the effects can include random loss and jitter.
+	if s.pace == overlapping {
 		e.Drop = pick(s.rand, 0, 0.05+s.rand.Float64()/2)
 		e.Dup = pick(s.rand, 0, s.rand.Float64()/2)
 		e.Delay = time.Millisecond + s.upTo(pick(s.rand, 0, maxDelay, maxDelay, 4*time.Second))
@@ -175,8 +177,8 @@ func (s *sim) heal(at string) {
 }
 
 func (s *sim) healSelected(at string, which node.Selection) {
-	// After a partial heal, nodes across the remaining cuts keep declaring each other dead. The LAN profile is slow to
-	// refute that, so tolerate a late reunion.
+	// After a partial heal, nodes across the remaining cuts keep declaring each other dead. Under the LAN profile they
+	// are slow to refute that, so the healed nodes may not have reconnected by the time "heal" returns.
 	refutesSlowly := s.profile == node.LAN && s.faults.worst().Cut && !which.All
 	mayStayApart := s.isSlow() || refutesSlowly
 	text := fmt.Sprintf("heal %+v", which)
@@ -288,7 +290,6 @@ func (s *sim) unplug(string) {
 	})
 }
 
-// congest delays all traffic on the underlying network for a while.
 func (s *sim) congest(string) {
 	delay := time.Millisecond + s.upTo(maxDelay)
 	s.net.SetDelay(delay)
@@ -296,7 +297,7 @@ func (s *sim) congest(string) {
 	s.trackHiddenFault(fmt.Sprint("messages take ", delay), span, func() { s.net.SetDelay(200 * time.Microsecond) })
 }
 
-// trackHiddenFault records a fault that no command injected, and calls end after span.
+// trackHiddenFault is like recordFault, but also ends the fault after span by calling end in the background.
 func (s *sim) trackHiddenFault(what string, span time.Duration, end func()) {
 	recordEnd := s.recordFault(fmt.Sprint(what, " for ", span))
 	s.pending.Go(func() {
@@ -306,7 +307,8 @@ func (s *sim) trackHiddenFault(what string, span time.Duration, end func()) {
 	})
 }
 
-// recordFault writes a fault that no command injected into every ready node's history. Call end when it is over.
+// recordFault writes the start of a fault into every ready node's history, and returns a function that writes its end.
+// It is for faults that no command injected, which nodes can't record themselves.
 func (s *sim) recordFault(what string) (end func()) {
 	s.logf("%s", what)
 	s.note(hiddenFault)

@@ -33,10 +33,10 @@ func deriveKeys(text string) (*cookie.Keys, error) {
 	return keys, err
 }
 
-// RunsHere returns the gates that are actually running on n, whatever the claims say.
+// RunsHere returns the gates that are actually running on n, whether or not n owns them.
 func (n *testNode) RunsHere() []lot.GateID { return n.Controller.Running() }
 
-// AssumeDead makes n mark a member as failed, as if it had refused a connection.
+// AssumeDead makes n mark the named member as failed, as if that member had refused a connection.
 func (n *testNode) AssumeDead(name string) {
 	if m, ok := n.View.Find(name); ok {
 		n.View.MarkFailed(m.Host(), "connection refused")
@@ -55,7 +55,7 @@ func (n *testNode) InSerf(name string) node.Member {
 	return m
 }
 
-// WrapGossip replaces the replicator's gossip layer with w's wrapper around it. Call it from lab.beforeRun.
+// WrapGossip passes the gossip layer through w before n's ledger uses it. Call it from lab.beforeRun.
 func (n *testNode) WrapGossip(w func(replicate.Gossip) replicate.Gossip) {
 	n.Ledger = wrappedGossip{n.Ledger, w}
 }
@@ -106,7 +106,6 @@ func (n *testNode) DigestAndVersion() (crdt.Digest, crdt.Version) {
 
 func (n *testNode) Version() crdt.Version { return n.Replica.Version() }
 
-// WithLedgerLocked calls f while holding the replica's lock.
 func (n *testNode) WithLedgerLocked(f func()) {
 	n.Replica.Update(func(*crdt.Document) []crdt.Mutation {
 		f()

@@ -10,7 +10,6 @@ import (
 	"parking/node/member"
 )
 
-// stallTimeout is how long a rolling restart waits for each node.
 const stallTimeout = 15 * time.Second
 
 // cleanLeave is the exit reason of a node that leaves a fault-free, fully connected cluster.
@@ -28,7 +27,8 @@ func (s *sim) restart(string) {
 	}
 }
 
-// start launches x. Unless steps overlap, it waits for x to join, or does nothing if x would be unable to find the cluster.
+// start launches x. If steps run one at a time, start also waits for x to join, and does nothing if x's --join target
+// is down or paused.
 func (s *sim) start(x *slot) {
 	teacher := s.slots[0]
 	needsTeacher := s.computers == classroom && x != teacher
@@ -46,7 +46,7 @@ func (s *sim) start(x *slot) {
 	}
 	s.catchUp()
 	if s.pace == calm {
-		s.pending.Wait() // no requests during the join
+		s.pending.Wait() // finish all requests before the node joins
 		defer s.checkRecovery()
 	}
 	s.await(s.launch(x))
@@ -56,7 +56,8 @@ func (s *sim) start(x *slot) {
 	s.checkJoin(x.node)
 }
 
-// stopStep returns a step that stops one node, several, or one side of the latest fault, and restarts most of them.
+// stopStep returns a step that calls stop on one node, on several, or on all those on one side of the latest link
+// fault. The step then restarts most of them.
 func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	return func(at string) {
 		s.catchUp()
@@ -84,18 +85,18 @@ func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	}
 }
 
-// mayStop reports whether the named node may be stopped. If it allows an exit that could cost Raft a majority of its
-// logs, it notes logsGone.
+// mayStop reports whether the named node may be stopped. If it allows an exit that could destroy a majority of the Raft
+// logs, it records the fact logsGone.
 func (s *sim) mayStop(at, name string) bool {
 	switch {
 	case s.pace == calm:
 		if len(s.running()) < 3 {
 			return false
 		}
-		// A voter with a disk keeps its vote after leaving, so only one may be down at a time.
+		// A Raft voter with a disk keeps its vote after it leaves, so only one voter may be down at a time.
 		isUp := func(voter string) bool { return s.faults.nodes[voter] != nil }
 		return !s.isRaft() || every(s.get(at).Status().Group.Voters, isUp)
-	case name == at && (s.pace == stepwise || s.disk == "none"): // one node must survive to remember the faults or the lot
+	case name == at && (s.pace == stepwise || s.disk == "none"): // spare one node, to remember the faults or the lot
 		return false
 	case !s.isRaft() || s.disk != "none":
 		return true
@@ -113,7 +114,6 @@ func (s *sim) mayStop(at, name string) bool {
 	return s.has[logLosses]
 }
 
-// noteExit tells the models that x's process is exiting.
 func (s *sim) noteExit(x *slot, how string) {
 	s.logf("%s ends: %s", x.name, how)
 	n := x.node
@@ -129,7 +129,8 @@ func (s *sim) noteExit(x *slot, how string) {
 	if s.isRaft() && s.pace != calm {
 		s.note(recordGone)
 	}
-	if s.computers == pods && s.pace != stepwise { // a deleted pod's address soon becomes a black hole
+	// Soon after a pod is deleted, packets to its address are silently dropped.
+	if s.computers == pods && s.pace != stepwise {
 		s.pending.Go(func() {
 			<-n.Done()
 			time.Sleep(time.Second)
@@ -180,7 +181,8 @@ func (s *sim) leave(at string, x *slot) {
 		return
 	}
 	how := "leave"
-	// The histories never record a sleeping computer's wake-up, so any past hidden fault counts as active.
+	// Once there has been a fault that no command injected, assume that it is still active, because histories don't
+	// record when a sleeping computer wakes.
 	isFaultFree := s.pace != overlapping && !s.is(hiddenFault) && s.faults.isHealed()
 	if isFaultFree && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
 		how = cleanLeave
@@ -215,7 +217,7 @@ func (n *testNode) hasPeers() bool {
 	return slices.ContainsFunc(n.Members(), func(m node.Member) bool { return !m.Self && m.Status == member.Alive })
 }
 
-// hang stalls a node's fsyncs, sometimes for long enough that it exits.
+// hang stalls a node's fsyncs, sometimes for so long that the node exits.
 func (s *sim) hang(at string) {
 	span := s.upTo(15 * time.Second)
 	s.slot(at).hangsUntil.Store(time.Now().Add(span).UnixNano())
@@ -235,7 +237,7 @@ func (s *sim) restartExited() {
 	}
 }
 
-// checkExit waits for n to exit. The only acceptable error is a hung disk.
+// checkExit waits for n to exit. Any error fails the test, except one about a hung disk in a world where disks hang.
 func (s *sim) checkExit(n *testNode) {
 	err := s.awaitEnd(n, 15*time.Second+2*s.syncTime)
 	if err == nil {
@@ -247,7 +249,8 @@ func (s *sim) checkExit(n *testNode) {
 	}
 }
 
-// rollingRestart restarts up to six nodes in turn, waiting for each to pass /readyz. Stalling is not a failure.
+// rollingRestart restarts up to six nodes in turn, waiting for each to become ready. If one doesn't, the step ends
+// without failing the test.
 func (s *sim) rollingRestart(string) {
 	s.pending.Wait()
 	s.catchUp()
@@ -282,7 +285,6 @@ func isReady(n *testNode) bool {
 	return ready
 }
 
-// isReplaceable reports whether n has joined and is ready, so that a rolling restart can proceed.
 func isReplaceable(n *testNode) bool { return len(n.Members()) > 1 && isReady(n) }
 
 func every[T any](all []T, holds func(T) bool) bool {

@@ -31,7 +31,7 @@ func (h *raftHistory) begin(plate lot.Plate, out bool) (end func(answer lot.Code
 	return func(answer lot.Code) {
 		switch answer {
 		case lot.Unreachable:
-			return // no effect and no information
+			return // the request had no effect, and says nothing about the lot
 		case lot.Unknown:
 			o.Return = o.Call // may take effect at any later time; see vehicleState
 		default:
@@ -50,8 +50,9 @@ type raftRequest struct {
 	answer lot.Code
 }
 
-// A vehicleState is raftModel's state. entries and exits count requests with an unknown outcome, and one is spent only
-// when needed to explain a response. Letting porcupine place each of them would make its search exponential.
+// A vehicleState is raftModel's state. Its entries and exits count the requests whose outcome is unknown. The model
+// applies one of them only when a later response can't be explained otherwise. Letting porcupine try every position for
+// each would make its search exponential.
 type vehicleState struct {
 	isIn           bool
 	entries, exits int
@@ -87,7 +88,6 @@ var raftModel = porcupine.Model{
 	},
 }
 
-// check reports each plate whose history porcupine can't linearize.
 func (h *raftHistory) check() (violations []string) {
 	byPlate := make(map[lot.Plate][]porcupine.Operation)
 	for _, o := range h.all {
@@ -116,9 +116,9 @@ func (r *applyChecker) errors() []string {
 	return r.violations
 }
 
-// check verifies one applied batch: the digest matches other replicas', the lot isn't over capacity, and only a gate's
-// owner used it. It reports whether the batch bootstraps a second lot. owners holds each gate's latest claimant, as
-// applied by this replica since its last snapshot.
+// check verifies a batch that the named replica applied. The digest must match the other replicas', the lot must not be
+// over capacity, and changes made through a gate must come from its owner. check tracks the replica's gate owners in
+// owners, and reports whether the batch bootstraps a second lot.
 func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

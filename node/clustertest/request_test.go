@@ -22,13 +22,13 @@ type request struct {
 	begin, end time.Time
 
 	before, after []crdt.Trace
-	versions      [2]crdt.Version // the node's version before and after the request
+	versions      [2]crdt.Version // the node's version vector before and after the request
 	gateCounts    [2]int          // the number of gates before and after the request
 	wasFull       bool            // the lot was full on some node during the request
 	answered      bool            // false if the node crashed or the request timed out
 	err           error
-	dots          []crdt.Dot // changes that may be this request's, if it was accepted
-	lost          bool       // the change died with its last replica
+	dots          []crdt.Dot // if accepted, the changes that this request may have made
+	lost          bool       // every node that had the request's change has lost it
 }
 
 func (x *request) accepted() bool { return x.answered && x.err == nil }
@@ -38,8 +38,8 @@ func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
 }
 
-// trimmedDots returns candidates for the dot of an accepted exit that has already been trimmed from its node's log.
-// They are the changes that the node made during the request, plus those it received if x went through a gate.
+// trimmedDots guesses the dot of an accepted exit that was trimmed from the log before checkSuccess could find it. It
+// returns every change that x's node made during the request, plus those it received if x went through a gate.
 func (x *request) trimmedDots() (dots []crdt.Dot) {
 	if !x.accepted() || !x.out || len(x.dots) > 0 {
 		return nil
@@ -98,7 +98,6 @@ func (x *request) String() string {
 	return s
 }
 
-// liveDots returns the dots of the entries that no exit has removed.
 func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	for _, t := range all {
 		if t.Live {
@@ -108,7 +107,7 @@ func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	return dots
 }
 
-// couldRemove reports whether x could have removed the entry d, whose own request began at time asked.
+// couldRemove reports whether x could have removed the entry d. asked is when the request that created d began.
 func (x *request) couldRemove(d crdt.Dot, asked time.Time) bool {
 	switch {
 	case !x.out || x.refused():

@@ -69,18 +69,18 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// A sim is one run of the simulation. Only the test's goroutine may draw random numbers or modify unsynchronized fields.
+// A sim is one run of TestSimulation. Only the test's goroutine may draw random numbers or modify unsynchronized fields.
 type sim struct {
 	*lab
 	world
 	began       time.Time
 	slots       []*slot // one per node, plus a spare for the join step
 	dns         fakeDNS
-	syncTime    time.Duration  // upper bound on fsync latency, except during a hang
-	side        []string       // the nodes on one side of the latest link fault
-	hasJustKept bool           // the previous step injected a fault with --keep
-	entered     int            // counter for unique plates
-	inFlight    atomic.Int32   // requests in progress; see maxInFlight
+	syncTime    time.Duration // upper bound on fsync latency, except during a hang
+	side        []string      // the nodes on one side of the latest link fault
+	hasJustKept bool          // the previous step injected a fault with --keep
+	entered     int           // counter for unique plates
+	inFlight    atomic.Int32
 	pending     sync.WaitGroup // background steps and requests
 
 	// Models and observations used by the checks.
@@ -89,15 +89,15 @@ type sim struct {
 	applied       applyChecker
 	faults        faultModel
 	probes        probes
-	lostLogs      int          // node exits since the Raft group was last healthy; see mayStop
+	lostLogs      int          // exits since the Raft group was last healthy; without a disk, each loses a log
 	lastFull      atomic.Int64 // when a replica was last full, in Unix nanoseconds
-	facts         sync.Map     // set of facts; see note
+	facts         sync.Map     // set of facts that relax the checks, such as logsGone
 	exited        []*testNode
-	reserved      sync.Map // set of names picked by a slot that doesn't own them; see chooseName
-	met           sync.Map // set of {observer, member}: observer has seen member alive
-	reported      sync.Map // latest crdt.Version reported, by {receiver, sender}
+	reserved      sync.Map // names that a node picked although they aren't its slot's; see chooseName
+	met           sync.Map // set of {a, b} where process a has seen process b alive
+	reported      sync.Map // the latest crdt.Version that sender reported to receiver, by {receiver, sender}
 	log           logLines
-	isTearingDown atomic.Bool // all nodes are leaving at once, so failure reports don't count
+	isTearingDown atomic.Bool // the test is stopping all nodes, so ignore reports of failed members
 }
 
 func newSim(l *lab, w world) *sim {
@@ -133,9 +133,11 @@ func (s *sim) logf(format string, args ...any) {
 	fmt.Fprintf(&s.log, "%9.3fs %s\n", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// drawStep picks a random step, to be run at an unpaused node. Repeated entries are more likely. Two biases favour
-// interesting states. After a --keep fault it prefers stopping a node, since the flag only matters across restarts.
-// During a cut or pause it prefers adding a node without --sname.
+// drawStep picks a random step, which takes the name of an unpaused node to run at. Steps that are listed twice are
+// twice as likely.
+//
+// After a --keep fault, drawStep favours stopping a node, since the flag only matters across restarts. During a cut or
+// pause, it favours adding a node that has to choose its own name.
 func (s *sim) drawStep() func(at string) {
 	byKind := map[kind][]func(string){
 		joins:     {s.join, s.restart},
@@ -215,7 +217,7 @@ func (s *sim) run() {
 	}
 }
 
-// do runs the slow part of a step, in the background if steps overlap.
+// do runs f, the slow part of a step. If steps run concurrently, it doesn't wait for f.
 func (s *sim) do(f func()) {
 	if s.pace == overlapping {
 		s.pending.Go(f)
@@ -224,8 +226,8 @@ func (s *sim) do(f func()) {
 	}
 }
 
-// within polls holds and reports whether it became true in time. The limit is extended by 20 fsyncs, which a Raft group
-// may need to add all its voters.
+// within reports whether holds becomes true before limit expires. It allows extra time for 20 fsyncs, which a Raft
+// group may need to add all its voters.
 func (s *sim) within(limit time.Duration, holds func() bool) bool {
 	deadline := time.Now().Add(limit + 20*s.syncTime)
 	for !holds() {
@@ -237,8 +239,8 @@ func (s *sim) within(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// healEverything ends a phase by clearing faults and restarting stopped nodes. In an overlapping world, injected faults
-// are left for checkRecovery to heal.
+// healEverything ends a phase by clearing faults and restarting stopped nodes. If steps run concurrently, it leaves
+// injected faults for checkRecovery to heal.
 func (s *sim) healEverything() {
 	s.logf("the phase ends")
 	s.pending.Wait()
@@ -249,7 +251,8 @@ func (s *sim) healEverything() {
 		s.sleep(catchUpTime)
 		s.healSelected(s.faults.awake()[0], node.Selection{All: true})
 		s.sleep(catchUpTime)
-		if s.profile == node.LAN { // a node may have missed the heal, and a suspicion can take 8 s to time out
+		// A node may have missed the heal, and under the LAN profile a suspicion can take 8 s to time out.
+		if s.profile == node.LAN {
 			s.sleep(8 * time.Second)
 		}
 	}

@@ -14,7 +14,8 @@ import (
 // maxInFlight caps concurrent requests, because checking linearizability is exponential in their number.
 const maxInFlight = 48
 
-// resident is a vehicle that parks before the first step and never leaves, so it identifies the original lot.
+// resident is a vehicle that parks before the first step and never leaves. It distinguishes the original lot from any
+// created later.
 const resident = "RESIDENT"
 
 func (s *sim) parkResident() {
@@ -26,7 +27,8 @@ func (s *sim) parkResident() {
 
 func hasResident(n *testNode) bool { return n.has(resident) }
 
-// sendRequests schedules requests to random nodes, timed to straddle the next step.
+// sendRequests sends requests to random nodes in the background. It returns early, so that some are still to come
+// during the next step.
 func (s *sim) sendRequests() {
 	count := pick(s.rand, 5, 10, 30)
 	span := pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
@@ -87,7 +89,7 @@ func (s *sim) drawRequest() *request {
 	case s.isRaft():
 		x.plate = plate(r.IntN(raftPlates))
 		return x
-	case oneIn(r, 4): // a few contended plates
+	case oneIn(r, 4): // reuse a few plates, so that requests conflict
 		x.plate = plate(r.IntN(4))
 	case x.out:
 		age := min(r.IntN(s.entered+1), r.IntN(s.entered+1)) // favour recent plates
@@ -165,7 +167,7 @@ func (s *sim) read(n *testNode, p lot.Plate) {
 	s.logf("  read %s at %s: %s", p, n.Name(), answer)
 }
 
-// replicasWith counts the processes, dead or alive, that have each dot, and returns the highest count.
+// replicasWith returns how many processes, dead or alive, have the most widely replicated of the given dots.
 func (s *sim) replicasWith(dots []crdt.Dot) (most int) {
 	for _, d := range dots {
 		holders := filter(s.processes(), func(n *testNode) bool { return n.Version().Contains(d) })
@@ -181,7 +183,7 @@ func (s *sim) processes() []*testNode {
 	return slices.Clone(s.all)
 }
 
-// try is like command, but only logs an error, since faults can legitimately cause one.
+// try is like command, but logs errors instead of failing the test. It is for commands that a fault may legitimately break.
 func (s *sim) try(at, text string, run func(context.Context, *testNode) error) {
 	s.command(at, text, func(ctx context.Context, n *testNode) error {
 		if err := run(ctx, n); err != nil {

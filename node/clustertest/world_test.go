@@ -14,8 +14,9 @@ import (
 	"parking/node/member"
 )
 
-// A world is the configuration drawn from a seed. It disables whole kinds of steps, because a run with every kind undoes
-// its own faults before it reaches deep states (Groce et al., "Swarm Testing", 2012).
+// A world is the random configuration of one simulation run. Each world enables only some kinds of steps. With all of
+// them enabled, steps would undo each other's faults before the cluster reached an unusual state (Groce et al., "Swarm
+// Testing", 2012).
 type world struct {
 	pace         string
 	ledger       string // "raft", or the CRDT's replication mode: "gossip", "fanout" or "ack"
@@ -23,7 +24,7 @@ type world struct {
 	size         int
 	computers    string
 	profile      member.Profile
-	shortLogs    bool // force early state transfers and journal snapshots
+	shortLogs    bool // shrink the logs, so that state transfers and journal snapshots happen early
 	choosesNames bool // nodes start without --sname
 	longNames    bool // names have the maximum length, and differ only at the end
 	has          map[kind]bool
@@ -32,7 +33,6 @@ type world struct {
 	fastPushPull bool // Serf exchanges member lists so often that they race with leaves and restarts
 }
 
-// fastPushPullNetwork makes a node's Serf agent start a push/pull every 300 ms.
 type fastPushPullNetwork struct{ member.Transport }
 
 func (fastPushPullNetwork) PushPullInterval() time.Duration { return 300 * time.Millisecond }
@@ -48,10 +48,10 @@ const (
 const (
 	oneComputer = "one"
 	classroom   = "classroom" // one computer per node; the others --join the first (the teacher)
-	pods        = "pods"      // DNS discovery; a restarted node gets a new address and loses its history
+	pods        = "pods"      // nodes find each other by DNS; a restart changes the address and loses the history
 )
 
-// A kind is a family of steps, or an option on steps, that a world can enable.
+// A kind is a family of steps that a world can enable, or an option such as --keep that modifies steps.
 type kind string
 
 const (
@@ -70,12 +70,11 @@ const (
 	gateMoves kind = "gate-move"
 	settings  kind = "setting"
 	bursts    kind = "burst"
-	logLosses kind = "log-loss" // Raft may lose a majority of its logs
+	logLosses kind = "log-loss" // a majority of Raft's voters may lose their logs
 )
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// oneIn returns true with probability 1/n.
 func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
 
 func drawWorld(seed uint64) world {
@@ -95,7 +94,7 @@ func drawWorld(seed uint64) world {
 	if oneIn(r, 25) {
 		w.size = 12 // large enough that each node watches only some of the others
 	}
-	if w.idlesLong { // only a cheap world can afford to simulate an hour
+	if w.idlesLong { // simulating an hour is slow, so keep everything else cheap
 		w.pace = stepwise
 		w.ledger = "gossip"
 		w.size = 3
@@ -122,7 +121,7 @@ func drawWorld(seed uint64) world {
 	} {
 		isEnabled := oneIn(r, 2)
 		isOption := k == keeps || k == logLosses
-		if isOption && !isEnabled { // draw again, since an option matters only together with two other kinds
+		if isOption && !isEnabled { // a second chance, since an option has no effect unless two other kinds are enabled
 			isEnabled = oneIn(r, 2)
 		}
 		if k == cuts && w.idlesLong {
@@ -144,7 +143,8 @@ func drawWorld(seed uint64) world {
 		w.has[bursts] = oneIn(r, 2)
 	}
 	wantsFastPushPull := oneIn(r, 4)
-	if w.pace == calm && !wantsFastPushPull { // more likely in calm worlds, since only they catch every false failure report
+	// Favour fast push/pull in calm worlds. No node fails there, so they catch every false report of a failure.
+	if w.pace == calm && !wantsFastPushPull {
 		wantsFastPushPull = !oneIn(r, 3)
 	}
 	w.fastPushPull = wantsFastPushPull && !w.idlesLong && !w.isBusy
@@ -177,7 +177,6 @@ func (w world) choices() []string {
 	return all
 }
 
-// countPairs counts how often each pair of choices occurs in seeds 1 to last.
 func countPairs(last uint64) map[[2]string]int {
 	counts := make(map[[2]string]int)
 	for seed := range last {
@@ -191,8 +190,8 @@ func countPairs(last uint64) map[[2]string]int {
 	return counts
 }
 
-// A seed must always draw the same world, and the first 1,500 seeds must cover every pair of choices found in the first
-// 20,000. Use -v to see the counts.
+// The first 1,500 seeds must cover every combination of two settings that occurs in the first 20,000, and a seed must
+// always produce the same world. Use -v to see how often each pair occurs.
 func TestWorldsCoverAllPairs(t *testing.T) {
 	needsLongWithoutRace(t, "draws many worlds")
 	if !reflect.DeepEqual(drawWorld(1), drawWorld(1)) {
