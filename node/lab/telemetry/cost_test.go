@@ -56,7 +56,6 @@ func BenchmarkInstruments(b *testing.B) {
 	}
 }
 
-// roundSize is the number of changes per round.
 const roundSize = 1 << 11
 
 // compareCost benchmarks f with and without metrics. Set remote if f merges another node's changes.
@@ -82,7 +81,7 @@ func compareCost(b *testing.B, name string, remote bool, f func(*replica.Store))
 	})
 }
 
-// BenchmarkEvents measures the cost of counting the events for one received message.
+// BenchmarkEvents measures the cost of updating the metrics for one received message.
 func BenchmarkEvents(b *testing.B) {
 	bus := new(event.Bus)
 	countEvents(bus, promauto.With(nil))
@@ -104,7 +103,6 @@ func BenchmarkLibraries(b *testing.B) {
 	}
 }
 
-// Emitting an event must not allocate, with or without metrics.
 func TestEventsDoNotAllocate(t *testing.T) {
 	changes := []lot.Change{{Kind: lot.Entered, At: time.Now()}}
 	for _, with := range []bool{false, true} {

@@ -20,7 +20,7 @@ import (
 	"parking/node/member"
 )
 
-// changes returns the difference from before for each series that changed.
+// changes returns how much each series has changed since before, omitting those that haven't.
 func (s scrape) changes(before scrape) scrape {
 	grown := maps.Clone(s)
 	maps.DeleteFunc(grown, func(series string, v float64) bool { return v == before[series] })
@@ -30,7 +30,8 @@ func (s scrape) changes(before scrape) scrape {
 	return grown
 }
 
-// Each event must increment exactly the expected series. Events are emitted twice, with the virtual clock stopped.
+// Each event must increment exactly the expected series. The test emits every event twice. It runs in virtual time, so
+// that the measured ages of changes are exact.
 func TestEachEventIsCounted(t *testing.T) { synctest.Test(t, testEachEvent) }
 
 func testEachEvent(t *testing.T) {
@@ -47,7 +48,7 @@ func testEachEvent(t *testing.T) {
 		got := now.changes(last)
 		last = now
 		for series := range got {
-			got[series] = float64(int(got[series]/2*1e6+.5)) / 1e6 // round off floating-point error
+			got[series] = float64(int(got[series]/2*1e6+.5)) / 1e6 // per event, rounded to remove floating-point error
 		}
 		if !maps.Equal(got, want) {
 			t.Errorf("%+v raises %v, want %v", what, got, want)
@@ -188,7 +189,8 @@ func TestEachLibraryMetricIsExported(t *testing.T) {
 					want = 1
 				case strings.HasSuffix(name, "_seconds_sum"):
 					want /= 1000
-				case !strings.HasSuffix(name, "_total") && !strings.HasSuffix(name, "_sum") && round > 0: // a gauge keeps only the latest value
+				case !strings.HasSuffix(name, "_total") && !strings.HasSuffix(name, "_sum") && round > 0:
+					// A gauge is overwritten, so it rises only from 2000 to 4000.
 					want /= 2
 				}
 				if by != want {

@@ -8,10 +8,8 @@ import (
 	"parking/node"
 )
 
-// Gatherer returns the registry behind the handler.
 func (t *Telemetry) Gatherer() prometheus.Gatherer { return t.registry }
 
-// CountEvents lets tests count the events on a bus without a node.
 var CountEvents = countEvents
 
 // NewSink returns a sink and the go-metrics keys and labels that it accepts.

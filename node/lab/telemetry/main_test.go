@@ -91,7 +91,8 @@ func haveSameState(all []*meteredNode) bool {
 	return true
 }
 
-// A scrape maps series, written as a{b="c"}, to their values. A histogram or summary a appears as a_count and a_sum.
+// A scrape maps each series, written as name{label="value"}, to its value. A histogram or summary appears as name_count
+// and name_sum.
 type scrape map[string]float64
 
 func (n *meteredNode) scrape(t *testing.T) scrape {
@@ -135,7 +136,6 @@ func gather(t *testing.T, from prometheus.Gatherer) scrape {
 	return s
 }
 
-// sumSeries sums a series across nodes, and fails the test if any node doesn't export it.
 func sumSeries(t *testing.T, all []*meteredNode, series string) (total float64) {
 	t.Helper()
 	for _, n := range all {

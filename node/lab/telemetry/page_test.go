@@ -23,7 +23,6 @@ import (
 // A metricRow is a metric's row in docs/service.md: its labels, and how to aggregate it across nodes.
 type metricRow struct{ labels, nodes string }
 
-// readRows parses the metrics table in docs/service.md, keyed by metric name.
 func readRows(t *testing.T) map[string]metricRow {
 	t.Helper()
 	b, err := os.ReadFile("../../../docs/service.md")
@@ -68,7 +67,8 @@ var libraryMetrics = map[string]string{
 	"memberlist_queue_messages":           "",
 }
 
-// docs/service.md must list exactly parking's own metrics, with the right labels and aggregation.
+// docs/service.md must list all of parking's own metrics and no others, with their labels and how to aggregate them
+// across nodes.
 func TestPageIsComplete(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {
@@ -127,7 +127,6 @@ func TestPageIsComplete(t *testing.T) {
 	})
 }
 
-// Metric names, units and help texts must follow Prometheus's conventions.
 func TestConventions(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {
@@ -142,7 +141,7 @@ func TestConventions(t *testing.T) {
 	})
 }
 
-// Cardinality must stay constant, whatever keys and labels Serf and memberlist record.
+// The number of series must stay constant, whatever keys and labels Serf and memberlist record.
 func TestNumberOfSeriesIsConstant(t *testing.T) {
 	inProcess(t, func(t *testing.T, n *meteredNode) {
 		before := len(n.scrape(t))
@@ -174,10 +173,10 @@ func TestNumberOfSeriesIsConstant(t *testing.T) {
 }
 
 // Serf's and memberlist's metrics must be exported. They are global, so they count the activity of every node in the process.
-func TestSerfMetrics(t *testing.T) { // not parallel: it would count other tests' nodes
+func TestSerfMetrics(t *testing.T) { // not parallel, because the metrics are global
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry", "gary"}}, func(t *testing.T, all []*meteredNode) {
-		last := all[1] // exports what Serf and memberlist record for both nodes
+		last := all[1] // the node created last owns the global metrics sink
 		before := last.scrape(t)
 		for i := range 5 {
 			if _, err := last.TrackEntry(t.Context(), plate(i), 1); err != nil {
@@ -202,11 +201,11 @@ func TestSerfMetrics(t *testing.T) { // not parallel: it would count other tests
 
 // The sizes and durations that Serf and memberlist report must be plausible. In a small cluster, the average must not
 // exceed a megabyte or a minute.
-func TestSerfMetricsArePlausible(t *testing.T) { // not parallel: it would count other tests' nodes
+func TestSerfMetricsArePlausible(t *testing.T) { // not parallel, because the metrics are global
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry", "gary", "harry"}}, func(t *testing.T, all []*meteredNode) {
-		time.Sleep(5 * time.Minute) // long enough for memberlist's push-pull
-		last := all[2]              // exports what Serf and memberlist record for all nodes
+		time.Sleep(5 * time.Minute) // long enough for memberlist's periodic state sync
+		last := all[2]              // the node created last owns the global metrics sink
 		families, err := last.Gatherer().Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -286,7 +285,6 @@ func inProcess(t *testing.T, f func(*testing.T, *meteredNode)) {
 	f(t, newMeteredNode(t, cfg))
 }
 
-// discardMetrics replaces the global go-metrics sink with one that discards everything.
 func discardMetrics() {
 	_, _ = metrics.NewGlobal(&metrics.Config{FilterDefault: true}, &metrics.BlackholeSink{})
 }

@@ -95,23 +95,25 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 		testkit.Await(t, "gate 4 runs on harry", func() bool { return harry.scrape(t)["parking_gates_here"] == 1 })
 
 		for series, want := range map[string]float64{
-			"parking_entries_total":                                       13,
-			"parking_exits_total":                                         4,
-			`parking_refusals_total{code="present"}`:                      1,
-			`parking_refusals_total{code="absent"}`:                       1,
-			`parking_refusals_total{code="range"}`:                        1,
-			`parking_refusals_total{code="full"}`:                         1,
-			`parking_refusals_total{code="unknown"}`:                      0,
-			`parking_gate_call_seconds_count{outcome="accepted"}`:         3,
-			`parking_gate_call_seconds_count{outcome="refused"}`:          2,
-			`parking_gate_call_seconds_count{outcome="unknown"}`:          0,
-			`parking_gate_changes_total{change="crashed"}`:                1,
-			`parking_gate_changes_total{change="started"}`:                5,
-			`parking_gate_changes_total{change="stopped"}`:                1,
-			`parking_rejected_messages_total{reason="malformed"}`:         0,
-			`parking_rejected_messages_total{reason="forged"}`:            0,
-			`parking_rejected_messages_total{reason="stranger"}`:          0,
-			`parking_delta_changes_total{direction="sent",lane="answer"}`: 2*2 + 1, // two passages with their counter updates, and a claim
+			"parking_entries_total":                               13,
+			"parking_exits_total":                                 4,
+			`parking_refusals_total{code="present"}`:              1,
+			`parking_refusals_total{code="absent"}`:               1,
+			`parking_refusals_total{code="range"}`:                1,
+			`parking_refusals_total{code="full"}`:                 1,
+			`parking_refusals_total{code="unknown"}`:              0,
+			`parking_gate_call_seconds_count{outcome="accepted"}`: 3,
+			`parking_gate_call_seconds_count{outcome="refused"}`:  2,
+			`parking_gate_call_seconds_count{outcome="unknown"}`:  0,
+			`parking_gate_changes_total{change="crashed"}`:        1,
+			`parking_gate_changes_total{change="started"}`:        5,
+			`parking_gate_changes_total{change="stopped"}`:        1,
+			`parking_rejected_messages_total{reason="malformed"}`: 0,
+			`parking_rejected_messages_total{reason="forged"}`:    0,
+			`parking_rejected_messages_total{reason="stranger"}`:  0,
+			// Replies to forwarded commands carry an entry and an exit, each with a gate counter update, and the claim
+			// to gate 4.
+			`parking_delta_changes_total{direction="sent",lane="answer"}`: 2*2 + 1,
 			// Each of the 17 entries and exits reached two other nodes.
 			"parking_convergence_seconds_count": 2 * (13 + 4),
 			"parking_gates_here":                4,
@@ -121,7 +123,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 			}
 		}
 		for series, want := range map[string]map[string]float64{
-			"parking_entries_total": {"larry": 4 + 2, "gary": 3, "harry": 3 + 1}, // larry's gates admitted two vehicles
+			"parking_entries_total": {"larry": 4 + 2, "gary": 3, "harry": 3 + 1}, // larry's extra 2 came through its gates
 			"parking_exits_total":   {"larry": 1, "gary": 1, "harry": 2},
 		} {
 			for _, n := range all {
@@ -165,7 +167,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 	}
 }
 
-// A partition and its heal must show up in the member, fault and pull metrics.
+// The member, fault and pull metrics must reflect a partition and the recovery from it.
 func TestMetricsOfAPartition(t *testing.T) {
 	t.Parallel()
 	inCluster(t, options{names: three}, func(t *testing.T, all []*meteredNode) {
@@ -176,7 +178,7 @@ func TestMetricsOfAPartition(t *testing.T) {
 			t.Fatal(err)
 		}
 		testkit.Await(t, "harry is alone", func() bool { return countAlive(harry.Node) == 1 && countAlive(larry.Node) == 2 })
-		const entries = 200 // too many for Serf to resend after the heal
+		const entries = 200 // too many for Serf to resend after the heal, so harry has to pull
 		for i := range entries {
 			if _, err := larry.TrackEntry(ctx, lot.Plate(fmt.Sprint(i)), 1); err != nil {
 				t.Fatal(err)

@@ -177,7 +177,7 @@ func TestChanges(t *testing.T) {
 			s := l.set("spaces", 7, false)
 			g.receive(s)
 			h.receive(s)
-			s.Kind = history.Other // makes the replicas ignore the new setting
+			s.Kind = history.Other // the replicas share s, so none of them sees a setting in it
 			for _, n := range []*node{l, g, h} {
 				for d := range n.removed {
 					delete(n.removed, d)

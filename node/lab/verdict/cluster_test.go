@@ -45,14 +45,14 @@ type node struct {
 	cluster      *cluster
 	host         lot.Host
 	log          *history.Log
-	missing      int // records dropped from the start of the history
+	missing      int // number of records to drop from the start of the history
 	damaged      bool
 	finalHistory *history.History // nil until the node crashes
 	unreached    bool             // the verdict can't reach this node
 	hidden       bool             // its history is withheld from the verdict
 	remote       bool             // runs on another machine
-	skew         time.Duration    // how far its clock is ahead at collection time
-	loadedBy     *node            // if this is a saved lot's synthetic author, the node that loaded it
+	skew         time.Duration    // how far its clock is ahead when the histories are collected
+	loadedBy     *node            // if set, this node is only the nominal author of a saved lot that loadedBy loaded
 
 	seq     uint64
 	stamp   uint64
@@ -62,7 +62,6 @@ type node struct {
 	faults  map[uint64]string
 }
 
-// simulate runs f with an empty cluster in virtual time.
 func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) { f(t, &cluster{t: t, e: Evidence{Ledger: "crdt"}}) })
@@ -70,7 +69,8 @@ func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 
 func (w *cluster) start(name string) *node { return w.startAs(name, history.Unhindered) }
 
-// startAs is like start, but under Raft it records the node's initial state, either history.Hindered or history.Unhindered.
+// startAs is like start, but under Raft it records whether the node is degraded at first (history.Hindered) or not
+// (history.Unhindered).
 func (w *cluster) startAs(name, state string) *node {
 	n := &node{
 		cluster: w, host: lot.Host{Node: name, Incarnation: uint64(len(w.nodes) + 1)},
@@ -98,7 +98,7 @@ func (w *cluster) startThree(spaces int) (larry, gary, harry *node) {
 	return larry, gary, harry
 }
 
-// entries returns p's live entries.
+// entries returns the entries of plate p that haven't been removed.
 func (n *node) entries(p lot.Plate) (out []*mutation) {
 	for d, c := range n.all {
 		if c.Kind == history.Entered && c.Plate == p && !n.removed[d] {
@@ -118,7 +118,7 @@ func (n *node) countVehicles() int {
 	return len(plates)
 }
 
-// setting resolves a setting's value by the ledger's rules.
+// setting returns a setting's value, resolving concurrent writes as the real ledger does.
 func (n *node) setting(name string) int {
 	var best *mutation
 	for d, c := range n.all {
@@ -142,7 +142,7 @@ func (c *mutation) compareRank(o *mutation) int {
 	return cmp.Or(cmp.Compare(c.Stamp, o.Stamp), cmp.Compare(c.host.Node, o.host.Node), cmp.Compare(c.host.Incarnation, o.host.Incarnation), cmp.Compare(c.seq, o.seq))
 }
 
-// makeChange makes a local change, superseding the entries of that plate, or values of that setting, that n has seen.
+// makeChange records and applies a local change. The change supersedes whatever n holds for the same plate or setting.
 func (n *node) makeChange(r history.Record) *mutation {
 	n.seq++
 	n.stamp = max(n.stamp+1, uint64(time.Now().UnixMilli())<<16)
@@ -190,7 +190,7 @@ func (n *node) apply(c *mutation) {
 	for _, d := range c.supersedes {
 		n.removed[d] = true
 	}
-	if bug.restoreRemoved { // a late duplicate resurrects an entry
+	if bug.restoreRemoved { // as if a late duplicate had resurrected an entry
 		for d, o := range n.all {
 			if n.removed[d] && o.host != n.host && o.Kind == history.Entered && (d.seq+c.seq)%11 == 1 {
 				delete(n.removed, d)
@@ -214,7 +214,6 @@ func (n *node) receive(all ...*mutation) {
 	}
 }
 
-// merge receives all of o's changes.
 func (n *node) merge(o *node) {
 	for _, c := range o.sorted() {
 		if n.all[c.dot] == nil {
@@ -260,7 +259,7 @@ func (n *node) stopGates(gates ...lot.GateID) {
 	}
 }
 
-// note records a member's status as seen by n.
+// note adds a record to n's history saying that another node, or n itself, has the given status.
 func (n *node) note(about *node, status string) {
 	n.log.Add(history.Record{Kind: history.Member, Host: about.host, Text: status})
 }
@@ -309,7 +308,6 @@ func historyOf(t testing.TB, l lot.Host, all ...history.Record) history.History 
 	return h
 }
 
-// withoutFirst returns h with its first n records removed and counted as missing.
 func withoutFirst(t testing.TB, h history.History, n int) history.History {
 	t.Helper()
 	var rest []history.Record
@@ -345,7 +343,6 @@ func entry(by lot.Host, seq uint64, p lot.Plate) history.Record {
 	return history.Record{Kind: history.Present, Host: by, First: seq, Plate: p}
 }
 
-// worstLevel returns the worst level in a check, or "" if it has no findings.
 func worstLevel(c Check) (out Level) {
 	for _, f := range c.Findings {
 		if out == "" || f.Level == Broken || out == Allowed {
@@ -384,8 +381,8 @@ func (w *cluster) evidence() Evidence {
 	return e
 }
 
-// check fails the test unless each named check has the given worst level, where "" means no findings. Other checks may
-// have only Allowed findings.
+// check runs Judge and fails the test unless the worst finding of each check in levels has the given level. An empty
+// level means no findings. Unlisted checks may have only Allowed findings.
 func (w *cluster) check(levels map[string]Level) Report {
 	w.t.Helper()
 	r := Judge(w.evidence())

@@ -131,8 +131,8 @@ func TestTimeForManyGateAndFaultRecords(t *testing.T) {
 	}
 }
 
-// Judge's memory per vehicle must stay small, or a verdict could kill the node. This test measures the heap, so it
-// can't run in parallel.
+// Judge must use little memory per vehicle, or a verdict on a large lot could exhaust the node's memory. This test
+// measures the heap, so it can't run in parallel.
 func TestMemoryForEachVehicle(t *testing.T) {
 	testkit.NeedsLong(t, "measures a large session")
 	const vehicles = 100_000

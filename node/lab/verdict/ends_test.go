@@ -9,11 +9,12 @@ import (
 	"parking/node/lab/history"
 )
 
-// If harry exits on another machine, its history is gone. Even though it made no change, the verdict may be Kept only
-// if a witness saw it leave gracefully, with no fault in the way.
+// A node that exits on another machine takes its history with it. The verdict may then be Kept only if another node saw
+// it leave gracefully and no fault came between them. This holds even if, like harry here, it made no changes.
 //
-// The steps are what larry (or "gary:") recorded: a status for harry, a fault starting (+) or ending (-), or a wait in
-// seconds. Versions up to 0.4.0 never record "sync".
+// Each step is something that larry records, or gary if it starts with "gary:". A word is harry's status, "+" starts a
+// fault and "-" ends it. A number waits that many seconds. "sync" stands for history.InSync, which versions up to 0.4.0
+// never record.
 func TestEndWithoutHistory(t *testing.T) {
 	const cut = "+partition larry gary | harry"
 	for name, c := range map[string]struct {

@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// For random faults, unexplainedTime must agree with a naive second-by-second model. Time is explained while a fault is
-// active on any node, and for a grace period afterwards. To replay a failure, pass its seed to -verdict.seed.
+// For random faults, unexplainedTime must agree with a naive second-by-second model. A second counts as explained if it falls
+// within a fault on any node, or within the grace period after one. To replay a failure, pass its seed to -verdict.seed.
 func TestExplainedTimeEqualsModel(t *testing.T) {
 	seed := testkit.SeedFrom(t, *seedFlag)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -21,7 +21,7 @@ func TestExplainedTimeEqualsModel(t *testing.T) {
 	for range 100 {
 		var histories []history.History
 		type span struct{ from, to int }
-		faults := make(map[uint64]span) // merged across all nodes
+		faults := make(map[uint64]span) // from each fault's earliest start to its latest end on any node
 		for node := range 3 {
 			var events [length + 1][]history.Record
 			for id := range uint64(1 + random.IntN(4)) {
@@ -32,7 +32,7 @@ func TestExplainedTimeEqualsModel(t *testing.T) {
 				if isOver {
 					events[to] = append(events[to], history.Record{Kind: history.FaultEnded, First: id})
 				} else {
-					to = length // still active
+					to = length // the fault lasts until the session ends
 				}
 				f, known := faults[id]
 				if !known {
@@ -76,7 +76,7 @@ func TestExplainedTimeEqualsModel(t *testing.T) {
 	}
 }
 
-// When the verdict reports an anomaly, it must name the fault that best explains that period of time.
+// The verdict must attribute an anomaly to the fault that overlaps it most, and say whether it outlasted that fault.
 func TestCauseOfPeriod(t *testing.T) {
 	at := func(second int) time.Time { return time.Unix(int64(1_800_000_000+second), 0) }
 	s := &session{Evidence: Evidence{Now: at(100)}, faults: []period{

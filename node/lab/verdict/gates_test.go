@@ -8,7 +8,6 @@ import (
 	"parking/node/lab/history"
 )
 
-// A scenario is a three-node session and its expected verdict.
 type scenario struct {
 	name     string
 	play     func(w *cluster, larry, gary, harry *node)
@@ -181,7 +180,7 @@ func TestGates(t *testing.T) {
 }
 
 func TestCapacity(t *testing.T) {
-	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // the first minute of synctest's clock
+	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // the minute in which synctest's clock starts
 	enter := func(n *node, all ...lot.Plate) (out []*mutation) {
 		for _, p := range all {
 			out = append(out, n.enter(p))
@@ -193,7 +192,7 @@ func TestCapacity(t *testing.T) {
 			all := enter(l, "A", "B")
 			time.Sleep(time.Second)
 			all = append(all, l.exit("A"))
-			all = append(all, enter(l, "C")...) // at the same instant as A's exit
+			all = append(all, enter(l, "C")...) // no time passes after A's exit, but the lot must not count as overfull
 			g.receive(all...)
 			h.receive(all...)
 		}, map[string]Level{"capacity": ""}, Kept, "capacity", []string{"kept: at most 2 of 2 spaces taken"}},
@@ -277,7 +276,7 @@ func TestRefusals(t *testing.T) {
 		{"right refusals", func(w *cluster, l, g, h *node) {
 			a := through(l, "A")
 			l.refuse(lot.Present, "A")
-			g.refuse(lot.Absent, "A") // gary has not seen the entry
+			g.refuse(lot.Absent, "A") // correct, because gary hasn't seen the entry yet
 			g.receive(a)
 			g.refuse(lot.Present, "A")
 			b := through(g, "B")
@@ -331,7 +330,7 @@ func TestRefusals(t *testing.T) {
 			a, b := l.enter("A"), g.enter("A")
 			h.receive(a)
 			x := h.exit("A")
-			l.receive(b, x) // removes larry's entry, but not gary's
+			l.receive(b, x) // the exit removes larry's entry, but not gary's
 			l.refuse(lot.Present, "A")
 			g.receive(a, x)
 			h.receive(b)

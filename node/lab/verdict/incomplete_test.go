@@ -16,7 +16,6 @@ type lineCase struct {
 	lines        map[string]string
 }
 
-// checkLines runs each case in a lot with two spaces, and checks its outcome and summary lines.
 func checkLines(t *testing.T, all []lineCase) {
 	for _, c := range all {
 		t.Run(c.name, func(t *testing.T) {
@@ -147,8 +146,8 @@ func TestMissingEvidence(t *testing.T) {
 	})
 }
 
-// Users keep writing while the histories are collected, which must not cause false findings. Here larry's history is
-// fetched before it records an exit, and the others afterwards.
+// Writes made while the histories are being collected must not cause false findings. Here larry's history is fetched
+// just before a vehicle exits, and the other histories just after.
 func TestChangesAfterTheStates(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		simulate(t, func(t *testing.T, w *cluster) {
@@ -170,7 +169,7 @@ func TestChangesAfterTheStates(t *testing.T) {
 	}
 }
 
-// A write acknowledged just before the verdict must be counted, even if collection is slow.
+// A write acknowledged just before the verdict was requested must be counted, even if the evidence takes a second to arrive.
 func TestAnswerBeforeSlowVerdict(t *testing.T) {
 	simulate(t, func(t *testing.T, w *cluster) {
 		l, _, _ := w.startThree(1)
@@ -182,12 +181,12 @@ func TestAnswerBeforeSlowVerdict(t *testing.T) {
 	})
 }
 
-// A gate that has no owner, or two, for too long must be judged Inconclusive rather than Broken if there are signs of
-// network, disk or clock trouble.
+// If a gate has no owner or two owners for too long, the verdict is normally Broken. It must be Inconclusive instead if
+// there are signs of network, disk or clock trouble.
 func TestDoubts(t *testing.T) {
 	const cannot, slowGary = "; the verdict cannot judge this, because ", "gary may have lacked a majority with fast links and disks"
-	// around calls f and then waits a minute. During f's wait, which takes 30 seconds, n sees the member's status go
-	// from first to second.
+	// around runs f, a 30-second gap or split, and then sleeps for a minute. When f begins, n records the status first
+	// for the node about. When f ends, it records second.
 	around := func(n, about *node, first, second string, f func(wait func())) {
 		f(func() {
 			n.note(about, first)
@@ -232,8 +231,8 @@ func TestDoubts(t *testing.T) {
 	})
 }
 
-// A node that joins after Raft has lost its quorum doesn't restore it, so a gate without an owner is still allowed.
-// Once the quorum is back, the verdict must stop excusing that gap.
+// Without a Raft quorum, a gate is allowed to have no owner. A new node that is still waiting to be admitted doesn't
+// restore the quorum, so the verdict must keep excusing the gap until the quorum is really back.
 func TestNewcomerWithoutMajority(t *testing.T) {
 	// gapAfter kills two of three voters, starts a newcomer and calls next. The gate stays down for another 30 seconds.
 	gapAfter := func(next func(w *cluster, moe *node)) func(w *cluster, l, g, h *node) {
@@ -262,7 +261,7 @@ func TestNewcomerWithoutMajority(t *testing.T) {
 
 // A check's summary line must cover the whole session, not just its worst episode.
 func TestLinesSumUp(t *testing.T) {
-	// splitDuring injects a fault, during which n runs the given gates although larry runs them too.
+	// splitDuring injects a fault and, while it lasts, runs the given gates on n as well as on larry.
 	splitDuring := func(n *node, id uint64, fault string, seconds time.Duration, gates ...lot.GateID) {
 		n.injectFault(id, fault)
 		n.startGates(gates...)
@@ -355,7 +354,7 @@ func TestGateOwnerWithoutHistory(t *testing.T) {
 			g.crash().hidden = true
 			l.note(g, "failed")
 			takeBack(l)
-			h.note(g, "failed") // hearsay, because harry never saw gary alive
+			h.note(g, "failed") // must be ignored, because harry never saw gary alive
 		}, Inconclusive, shortGap},
 		{"it returns from a partition, and then leaves", "crdt", func(_ *cluster, l, g, _ *node) {
 			handOver(l, g)

@@ -55,7 +55,8 @@ func TestPromiseOfConsensus(t *testing.T) {
 			g.receive(one)
 			h.receive(one)
 			l.spread("A", g, h)
-			h.stamp = uint64(time.Now().Add(time.Minute).UnixMilli()) << 16 // B's entry follows A's exit in the log
+			// Advance harry's clock, so that B's entry is ordered after A's exit although it is applied first.
+			h.stamp = uint64(time.Now().Add(time.Minute).UnixMilli()) << 16
 			entry := h.enter("B")
 			time.Sleep(time.Second)
 			exit := g.exit("A")
@@ -66,7 +67,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 		{"a user sets fewer spaces than there are vehicles", func(_ *cluster, l, g, h *node) {
 			l.spread("A", g, h)
 			l.spread("B", g, h)
-			one := l.set("spaces", 1, false) // at the same instant as the entries
+			one := l.set("spaces", 1, false) // no time has passed since the entries
 			g.receive(one)
 			h.receive(one)
 			time.Sleep(time.Second)
@@ -85,7 +86,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 			h.receive(one)
 			entry := g.enter("A")
 			l.receive(entry)
-			h.apply(entry) // unlike receive, leaves no record, as if harry died first
+			h.apply(entry) // unlike receive, logs nothing, as if harry died before it could
 			time.Sleep(time.Second)
 			exit := h.exit("A")
 			h.crash()
@@ -129,7 +130,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 	}
 }
 
-// spread enters p on n and delivers the change to others.
+// spread records an entry of p on n and delivers it to others.
 func (n *node) spread(p lot.Plate, others ...*node) *mutation {
 	c := n.enter(p)
 	for _, o := range others {
@@ -138,8 +139,8 @@ func (n *node) spread(p lot.Plate, others ...*node) *mutation {
 	return c
 }
 
-// answerSince records the reply to a request for plate A that was received at begin. For a failed request, c is nil and
-// code says why.
+// answerSince records n's reply to a track_entry request for plate A that arrived at begin. If the request failed, c is
+// nil and code says why.
 func (n *node) answerSince(begin time.Time, c *mutation, code lot.Code) {
 	r := history.Record{Kind: history.Answered, Text: "track_entry", Plate: "A", Gate: 1, Code: code, Received: begin, Stamp: n.stamp}
 	if c != nil {

@@ -30,7 +30,6 @@ func (n *node) enterByGate(p lot.Plate) *mutation {
 	return c
 }
 
-// runCommand runs a random user command.
 func (n *node) runCommand(r *rand.Rand, plates int) {
 	p := lot.Plate(fmt.Sprint("P", r.IntN(plates)))
 	var c *mutation
@@ -83,7 +82,7 @@ func (w *cluster) runRandomSession(r *rand.Rand) {
 		switch k := r.IntN(100); {
 		case k < 50:
 			n.runCommand(r, plates)
-		case k < 85: // a random subset of o's changes, shuffled
+		case k < 85: // deliver a random subset of o's changes, out of order
 			cs := o.sorted()
 			r.Shuffle(len(cs), func(i, j int) { cs[i], cs[j] = cs[j], cs[i] })
 			n.receive(cs[:r.IntN(len(cs)+1)]...)
@@ -113,7 +112,6 @@ func (w *cluster) runRandomSession(r *rand.Rand) {
 	w.e.Waited = true
 }
 
-// repeatSessions calls judge after each of n random sessions.
 func repeatSessions(t *testing.T, n int, planted bug, judge func(w *cluster, seed uint64)) {
 	t.Helper()
 	seed := *seedFlag
@@ -132,7 +130,6 @@ func repeatSessions(t *testing.T, n int, planted bug, judge func(w *cluster, see
 	}
 }
 
-// Judge must never report a broken promise for correct replicas.
 func TestCorrectReplicasBreakNoPromise(t *testing.T) {
 	n := 600
 	if !testkit.Long {

@@ -97,7 +97,7 @@ func TestTextsForUsers(t *testing.T) {
 	}
 }
 
-// Two states must be equal exactly when their replicated data is, regardless of entry order.
+// Two states must compare equal if and only if they hold the same replicated data, in any order.
 func TestStatesAreCompared(t *testing.T) {
 	state := func(change func(*NodeState)) *NodeState {
 		s := &NodeState{Seen: map[lot.Host]spans.Set{{Node: "a", Incarnation: 1}: {{First: 1, Last: 9}}}, Spaces: 5, Gates: 12}

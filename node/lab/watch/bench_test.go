@@ -54,7 +54,6 @@ func BenchmarkChanges(b *testing.B) {
 	}
 }
 
-// processorTime returns the process's user and system CPU time.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -19,7 +19,7 @@ func TestEachNeededFieldIsChecked(t *testing.T) {
 	}
 	for _, c := range []struct {
 		valid  *Event
-		needed []string // required fields
+		needed []string
 	}{
 		{&Event{Kind: KindLife, Turn: TurnLeaving}, []string{"Turn"}},
 		{&Event{Kind: KindChange, Digest: "d", Taken: new(0)}, []string{"Digest", "Taken"}},
@@ -50,12 +50,12 @@ func TestEachNeededFieldIsChecked(t *testing.T) {
 			t.Errorf("gary sent %s about moe: %v", e.Kind, e.check(gary))
 		}
 	}
-	for _, turn := range []string{TurnPaused, TurnResumed} { // the only events that may be about another node
+	for _, turn := range []string{TurnPaused, TurnResumed} { // the only events that a node may report about another
 		if err := (&Event{Kind: KindLife, Node: "moe", Turn: turn}).check(gary); err != nil {
 			t.Errorf("moe %s: %v", turn, err)
 		}
 	}
-	for _, turn := range []string{TurnStarted, TurnLeft, TurnDied, TurnSilent, TurnHeard} { // only the hub generates these
+	for _, turn := range []string{TurnStarted, TurnLeft, TurnDied, TurnSilent, TurnHeard} { // only the hub may report these, never a node
 		if err := (&Event{Kind: KindLife, Node: "gary", Turn: turn}).check(gary); !errors.Is(err, errMalformed) {
 			t.Errorf("gary %s: %v", turn, err)
 		}

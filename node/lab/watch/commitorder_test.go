@@ -18,8 +18,8 @@ func TestCommitsPrecedeTheirEffects(t *testing.T) {
 		"snapshot": {Kind: KindSnapshot},
 		"gate":     {Kind: KindGate},
 	}
-	// Each key lists events as reported, a millisecond apart, with "|" ending a batch. Its value gives the expected
-	// order and times.
+	// Each key lists events in the order that a node reports them, a millisecond apart, with "|" between batches. The
+	// value is the expected order, as name@time. A "log" event reports a Raft commit.
 	for reported, want := range map[string]string{
 		"log change gate merge log log": "log@1 log@2 change@2 gate@3 merge@4 log@6",
 		"change log merge log":          "log@1 change@1 log@3 merge@3",

@@ -16,7 +16,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// Each bus event that the page shows must be converted with all the fields that the page needs.
+// Each bus event that the live page shows must be converted to an Event with all the fields that the page needs.
 func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	n := newTestNode("larry")
 	for _, epoch := range []uint64{1, 3, 2} {
@@ -28,7 +28,7 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	defer stop()
 	for _, c := range []struct {
 		what any
-		want *Event // ignoring At and Node; nil if not shown
+		want *Event // At and Node are ignored; nil if the page doesn't show the event
 	}{
 		{event.Gate{Gate: 3, Transition: event.Started}, &Event{Kind: KindGate, Gates: []lot.GateID{3}, On: new(true), Why: "reason 3"}},
 		{event.Gate{Gate: 12, Transition: event.Stopped}, &Event{Kind: KindGate, Gates: []lot.GateID{12}, On: new(false)}},
@@ -66,7 +66,6 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	}
 }
 
-// emit publishes an event on the matching bus topic.
 func (n *testNode) emit(what any) {
 	switch e := what.(type) {
 	case event.Gate:
@@ -121,8 +120,8 @@ func TestStepsBecomeEvents(t *testing.T) {
 	check(want)
 }
 
-// Both the list of Raft log entries and each entry's list of changes must be capped. An entry must still report its
-// total number of changes.
+// describeEntries must limit both the number of Raft log entries and the changes listed in each. A truncated entry must
+// still report its total number of changes.
 func TestLogEntriesAreLimited(t *testing.T) {
 	request := lot.Request{
 		Movements: []lot.Movement{{Plate: "A", Gate: 1}, {Plate: "B", Gate: 2, Out: true}},

@@ -15,7 +15,8 @@ import (
 	"parking/node/member"
 )
 
-// emitDetails emits both kinds of detail: a Raft state with a log tail, and the receipt of a pushed copy of a change.
+// emitDetails emits the two things that a tracer reports only on demand: the tail of the Raft log, and the arrival of a
+// message that carries a change.
 func emitDetails(n *testNode, term uint64) {
 	event.On[news.GroupChanged](n.Bus).Emit(groupIn(term))
 	dot := crdt.Dot{Replica: crdt.NewReplica("gary", 1<<32), Seq: 5}
@@ -33,8 +34,8 @@ func wantDetails(t *testing.T, when string, events []*Event, want bool) {
 	}
 }
 
-// A node must collect details (message copies and the Raft log's tail) only while a reader wants them or the current
-// slide has a Subject. An older node always sends them, so the hub must filter them out.
+// Details (individual messages and the tail of the Raft log) are expensive. A node must collect them only while a reader asks
+// for them or the current slide has a Subject. Older versions always send them, so the hub must filter them out.
 func TestDetailsOnlyOnDemand(t *testing.T) {
 	for _, isOld := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

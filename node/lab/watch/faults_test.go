@@ -51,8 +51,8 @@ func TestEffectsFromOldNodes(t *testing.T) {
 	}
 }
 
-// If an old history abbreviates a partition's sides, the replayed fault must show only the links that are known to be
-// still cut.
+// Old histories may abbreviate a partition as "a and 4 more", which doesn't say which links it cut. The replay must not
+// guess, but show only the links that the fault still cuts.
 func TestPastOfAbbreviatedPartition(t *testing.T) {
 	for _, want := range [][]string{nil, {"a>b", "b>a"}} {
 		var all []*Event

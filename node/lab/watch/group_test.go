@@ -14,14 +14,13 @@ import (
 	"parking/node/lab/fault"
 )
 
-// newGroupNode returns a node with the given Raft state.
 func newGroupNode(state news.GroupChanged) *testNode {
 	n := newTestNode("larry")
 	n.Group = func() news.GroupChanged { return state }
 	return n
 }
 
-// groupIn returns a Raft state in the given term, with one uncommitted exit.
+// groupIn returns a Raft state in the given term, whose log holds one uncommitted vehicle exit.
 func groupIn(term uint64) news.GroupChanged {
 	none := func() []news.LogEntry { return nil }
 	group := news.Group{Term: term, Leader: "gary", Votes: []string{}, Voters: []string{"gary", "larry"}, Learners: []string{}}
@@ -74,8 +73,8 @@ func TestBusyGroup(t *testing.T) {
 	})
 }
 
-// A command that fails as unreachable or unknown must be shown as a refusal. Other failures must not, because the
-// ledger emits its own Refusal for them.
+// A command that fails with lot.Unreachable or lot.Unknown must be shown as a refusal. Other failures must not, because
+// the ledger already emits a Refusal for them.
 func TestCommandsWithoutAnswer(t *testing.T) {
 	for _, test := range []struct {
 		code    lot.Code
@@ -96,7 +95,7 @@ func TestCommandsWithoutAnswer(t *testing.T) {
 	}
 }
 
-// Under Raft the leader retransmits changes until they arrive, so a cut link must not report any as lost.
+// Under Raft, the leader retransmits changes until they arrive, so the tracer must not report them as lost on a cut link.
 func TestLostInGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newGroupNode(groupIn(1))

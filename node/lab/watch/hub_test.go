@@ -75,7 +75,7 @@ func (h *testHub) next() (events []*Event) {
 	}
 }
 
-// lives formats the KindLife events as "NODE TURN WHY".
+// lives formats each KindLife event as a string such as "gary silent no answer", and skips the rest.
 func lives(events []*Event) (all []string) {
 	for _, e := range events {
 		if e.Kind == KindLife {
@@ -92,7 +92,7 @@ func states(snapshot *Event) (all []string) {
 	return all
 }
 
-// source adapts n to a Source. After stop, the hub sees the process as dead.
+// source returns a Source for n. Calling stop simulates the death of its process.
 func (n *testNode) source() (s Source, stop func()) {
 	ended := make(chan struct{})
 	return Source{
@@ -120,7 +120,6 @@ func (n *testNode) source() (s Source, stop func()) {
 	}, func() { close(ended) }
 }
 
-// silentSource returns a Source that never responds.
 func silentSource(name string) Source {
 	return Source{
 		Host: lot.Host{Node: name, Incarnation: 1 << 32},
@@ -148,8 +147,8 @@ func TestHubBeginsAnew(t *testing.T) {
 	})
 }
 
-// The first snapshot must cover every node, even dead or unresponsive ones. Nodes that predate the hub must not be
-// reported as started.
+// The first snapshot must cover every node, even dead or unresponsive ones. Nodes that were running before the hub
+// began must not be reported as having just started.
 func TestHubBegins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -209,7 +208,7 @@ func TestHubFollows(t *testing.T) {
 	})
 }
 
-// A signal on Changed must make the hub pick up a new node before its next tick.
+// A signal on Hub.Changed must make the hub pick up a new node immediately, without waiting for its next poll.
 func TestHubHearsOfNewSources(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var changed wait.Signal
@@ -229,14 +228,13 @@ func TestHubHearsOfNewSources(t *testing.T) {
 	})
 }
 
-// node returns the hub's view of a node.
 func (h *testHub) node(name string) NodeState {
 	h.Hub.mu.Lock()
 	defer h.Hub.mu.Unlock()
 	return *h.nodes[name]
 }
 
-// When a new process takes over an old one's address, the hub must not follow it twice.
+// If a new process takes over an old one's address, two sources lead to it. The hub must still report its events only once.
 func TestHubNoticesAnotherProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -255,8 +253,8 @@ func TestHubNoticesAnotherProcess(t *testing.T) {
 	})
 }
 
-// A node that leaves must be reported as left, not silent or dead. The hub may hear that from the node itself or, if
-// the connection breaks first, from a peer.
+// A node that leaves must be reported as having left, not as silent or dead. The hub may learn of the leave from the
+// node itself or, if that connection breaks first, from a peer.
 func TestHubSeesNodeLeave(t *testing.T) {
 	for _, test := range []struct {
 		tell func(larry, gary *testNode)
@@ -284,7 +282,7 @@ func TestHubSeesNodeLeave(t *testing.T) {
 	}
 }
 
-// The hub must retry a silent node with backoff, and report it as heard once it responds.
+// The hub must retry an unresponsive node with backoff, and report when it responds again.
 func TestHubHearsNodeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gary, _ := newTestNode("gary").source()
@@ -350,7 +348,6 @@ func TestHubMeetsOldVersion(t *testing.T) {
 	})
 }
 
-// Event times must be corrected for a node whose clock is an hour ahead.
 func TestHubCorrectsClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -427,8 +424,8 @@ func TestHubRejectsNonsense(t *testing.T) {
 	})
 }
 
-// The hub must stop following the nodes idleTimeout after the last reader leaves. Event IDs must keep increasing when
-// it resumes.
+// The hub must disconnect from the nodes once it has had no readers for idleTimeout. Event IDs must keep increasing
+// after it reconnects.
 func TestHubRests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -451,8 +448,8 @@ func TestHubRests(t *testing.T) {
 	})
 }
 
-// A page opened after the log was trimmed must still learn of every vehicle, from the snapshots that the hub has
-// requested along the way.
+// A page opened after the hub has trimmed its event log must still learn of every vehicle, from the snapshots that the
+// hub requested in the meantime.
 func TestHubForgetsOldEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		larry, gary := newTestNode("larry"), newTestNode("gary")
@@ -493,8 +490,8 @@ func TestHubForgetsOldEvents(t *testing.T) {
 	})
 }
 
-// A killed process's port may accept one more connection, so the hub confirms the death only on a retry, after other
-// nodes have reacted. The death must be backdated to when the stream broke.
+// A killed process's port may accept one more connection, so the hub can't confirm the death until it retries. Other
+// nodes may have reacted by then, so the death must be backdated to when the stream broke.
 func TestDeathIsDatedToTheBreak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, stop := newTestNode("gary").source()

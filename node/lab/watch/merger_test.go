@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// testMerger returns an open, empty merger. Its snapshot has ID 1000.
+// testMerger returns a merger that holds only its initial snapshot, which has ID 1000.
 func testMerger() *merger {
 	m := newMerger(999)
 	m.open(&Event{Kind: KindSnapshot}, 0)
@@ -19,7 +19,6 @@ func change(at Millis, dot string) *Event {
 	return &Event{Kind: KindChange, At: at, Node: "larry", Digest: dot, Taken: new(1), Made: []LotChange{{Dot: dot, What: "entry"}}}
 }
 
-// read decodes the lines that follow the given ID.
 func (m *merger) read(t *testing.T, after uint64) (ids []uint64, events []*Event) {
 	t.Helper()
 	for _, l := range m.linesAfter(after) {
@@ -32,7 +31,8 @@ func (m *merger) read(t *testing.T, after uint64) (ids []uint64, events []*Event
 	return ids, events
 }
 
-// Readers must get events in time order, whatever order they arrived in.
+// Readers must get events in time order. An event that arrives after later ones were released must have its time moved
+// forward.
 func TestMergerSorts(t *testing.T) {
 	m := testMerger()
 	for _, at := range []Millis{5, 3, 9, 4} {
@@ -54,12 +54,12 @@ func TestMergerSorts(t *testing.T) {
 	}
 }
 
-// A reader must resume after its last ID. If the next line has been dropped, or the ID came from another process, it
-// must get a snapshot first.
+// A reader must be able to resume after the last event ID that it saw. If the next event has been dropped, or the ID
+// was issued by another process, the reader must get a snapshot first.
 func TestMergerResumes(t *testing.T) {
 	m := testMerger()
 	m.addCheckpoint(&Event{Kind: KindSnapshot})
-	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "second"}) // evicts the first checkpoint
+	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "second"}) // the merger keeps two checkpoints, so this evicts the oldest
 	first := m.lastID
 	for i := range 3 {
 		m.hold(change(Millis(i+1), fmt.Sprint(i)))
@@ -76,7 +76,7 @@ func TestMergerResumes(t *testing.T) {
 		{first, []string{"0", "1", "2"}},
 		{first - 1, []string{"second", "0", "1", "2"}},
 		{0, []string{"second", "0", "1", "2"}},
-		{m.lastID + 7, []string{"second", "0", "1", "2"}}, // from another process
+		{m.lastID + 7, []string{"second", "0", "1", "2"}}, // an ID issued by another process
 	} {
 		var got []string
 		_, events := m.read(t, test.after)
@@ -140,8 +140,8 @@ func TestMergerFaults(t *testing.T) {
 	}
 }
 
-// Authors gossip immediately, so a gossiped change's send time must be its creation time. If a fault blocked that first
-// message, the send time must be left unknown.
+// A node gossips a change as soon as it makes it, so the merger must use that moment as the message's send time. If a
+// fault blocked that first message, the send time must be left unknown.
 func TestMergerTimesGossip(t *testing.T) {
 	m := testMerger()
 	merge := func(at Millis, dot, node string) {
@@ -163,7 +163,8 @@ func TestMergerTimesGossip(t *testing.T) {
 	}
 }
 
-// Whenever too many events are held, the merger must release the older half early, in order and without loss.
+// When more than maxHeld events are waiting to be sorted, the merger must release the older half early, in order and
+// without loss.
 func TestMergerReleasesEarly(t *testing.T) {
 	m := testMerger()
 	count := 0
@@ -191,8 +192,8 @@ func TestMergerReleasesEarly(t *testing.T) {
 	}
 }
 
-// The merger must recognize repeated reports of up to maxFaults faults. Beyond that, it must forget them all, to bound
-// its memory.
+// To recognize duplicate reports, the merger must remember up to maxFaults faults. One more must make it forget the
+// others, so that its memory stays bounded.
 func TestMergerRemembersFaults(t *testing.T) {
 	m := testMerger()
 	learn := func(id int) (isNew bool) { return m.recordFault(FaultID(id), 2) }

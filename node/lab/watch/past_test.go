@@ -102,8 +102,8 @@ func TestPastIsLimited(t *testing.T) {
 	}
 }
 
-// Several nodes record the same fault, without its links. The replay must show it once, with the links filled in, and
-// say why a gate moved.
+// Several nodes record the same fault, and none records which links it cuts. The replay must show the fault once, with
+// those links filled in. It must also say why a gate moved.
 func TestPastCompletesEvents(t *testing.T) {
 	at := Millis(0)
 	event := func(node string, e Event) *Event {
@@ -177,7 +177,8 @@ func TestPastOfMalformedHistories(t *testing.T) {
 	}
 }
 
-// If a node restarts before its previous process is declared dead, the new process must not inherit its gates.
+// If a node restarts before its previous process is declared dead, the replay must not show the old process's gates on
+// the new one.
 func TestPastOfRestart(t *testing.T) {
 	started := func(life string, at Millis) *Event {
 		return &Event{Kind: KindLife, Turn: TurnStarted, Node: "larry", Life: life, At: at}
@@ -191,8 +192,8 @@ func TestPastOfRestart(t *testing.T) {
 	}
 }
 
-// A reader must get the events replayed from histories (the past) and then the live log, in time order. Events covered
-// by the log's first snapshot must appear only once. When that snapshot is evicted, the past must go with it.
+// A reader must get the past, which is replayed from histories, and then the live events, all in time order. Where the
+// two overlap, an event must appear only once. Once the first live snapshot is evicted, the past must be dropped too.
 func TestReadersOfPast(t *testing.T) {
 	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// The hub must keep running while any reader remains. Readers must get the same lines, each from its own position.
+// The hub must keep running while any reader remains. All readers must get the same events, each at its own pace.
 func TestHubServesSeveralReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -95,7 +95,8 @@ func TestHubHangsUp(t *testing.T) {
 	})
 }
 
-// A remote clock reading that falls within the round trip must count as zero offset. Any other is measured from the midpoint.
+// If a remote clock reading falls between the request and the reply, the offset must be zero. Otherwise it must be
+// measured from the middle of that round trip.
 func TestClockOffset(t *testing.T) {
 	asked := time.Unix(1_800_000_000, 0)
 	answered := asked.Add(100 * time.Millisecond)
@@ -116,7 +117,6 @@ func TestClockOffset(t *testing.T) {
 	}
 }
 
-// A reader must get every line, in batches of at most maxLines.
 func TestReaderGetsAllLinesInParts(t *testing.T) {
 	m := testMerger()
 	const count = 2*maxLines + 1

@@ -69,7 +69,6 @@ func TestSnapshotHasEachField(t *testing.T) {
 	}
 }
 
-// On random input, latestEntries must agree with a full sort.
 func TestLatestEntriesEqualModel(t *testing.T) {
 	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	for _, limit := range []int{1, 2, 10} {
@@ -92,8 +91,8 @@ func TestLatestEntriesEqualModel(t *testing.T) {
 	}
 }
 
-// A batch must list its steps (Applied events) individually up to maxListed steps or maxChanges changes, and aggregate
-// them all beyond that. Aggregation must not carry over to the next batch.
+// A batch must list Applied events (steps) individually, unless it has more than maxListed steps or maxChanges changes.
+// In that case it must aggregate them all into one event. The next batch must not be affected.
 func TestBatchIsLimited(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	n := newTestNode("larry")
@@ -116,7 +115,7 @@ func TestBatchIsLimited(t *testing.T) {
 					s.Changes = append(s.Changes, change)
 				}
 				n.Bus.Applied.Emit(s)
-				clear(s.Changes) // a real node reuses this slice
+				clear(s.Changes) // a real node reuses this slice, so the collector must copy it
 			}
 			b := c.takeBatch()
 			events := n.describe(&b)
@@ -168,7 +167,7 @@ func TestBatchIsLimited(t *testing.T) {
 }
 
 // A batch must list at most maxListed events of each kind. If it drops commands, it must be marked incomplete, so that
-// a snapshot follows. Excess refusals must be counted in one extra event instead.
+// a snapshot follows. Excess refusals aren't dropped, but counted in one extra event.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())
@@ -195,7 +194,7 @@ func TestListsAreLimited(t *testing.T) {
 	}
 }
 
-// Consecutive gate starts, or stops, with the same reason must be merged into one event.
+// Consecutive gate events must be merged if they are all starts or all stops, and have the same reason.
 func TestGatesShareEvent(t *testing.T) {
 	gate := func(g lot.GateID, on bool, why string) *Event {
 		return &Event{Kind: KindGate, Gates: []lot.GateID{g}, On: new(on), Why: why}

@@ -50,7 +50,7 @@ func newTestNode(name string) *testNode {
 	return n
 }
 
-// move records an entry, or an exit if out is true.
+// move records a vehicle entering, or exiting if out is true.
 func (n *testNode) move(t *testing.T, plate string, out bool) {
 	t.Helper()
 	r := lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(plate), Gate: 1, Out: out}}}
@@ -59,7 +59,6 @@ func (n *testNode) move(t *testing.T, plate string, out bool) {
 	}
 }
 
-// run starts or stops a gate.
 func (n *testNode) run(g lot.GateID, on bool) {
 	transition := event.Stopped
 	n.mu.Lock()
@@ -162,8 +161,8 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// Snapshots of a large lot are expensive. Even under constant change, the tracer must wait snapshotPauseFactor times as
-// long as one took before taking the next.
+// Snapshots of a large lot are expensive. Even under constant change, the tracer must pause after each one for
+// snapshotPauseFactor times as long as it took.
 func TestSnapshotsPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -192,7 +191,8 @@ func TestSnapshotsPause(t *testing.T) {
 	})
 }
 
-// While the receiver is blocked, the tracer's buffer must stay bounded. It must then catch up with a snapshot.
+// While the receiver is blocked, the tracer's buffer must stay bounded. Once it is unblocked, the receiver must get a
+// snapshot to catch up.
 func TestSlowReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -232,7 +232,7 @@ func TestSlowReceiver(t *testing.T) {
 	})
 }
 
-// A change must be reported as lost only on the author's outgoing links that are cut.
+// The tracer must report a change as lost only on cut links that lead away from the node that made it.
 func TestLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -263,7 +263,7 @@ func TestLost(t *testing.T) {
 	})
 }
 
-// The end of a pause must be reported as a resume, unless another pause replaced it or the process exited.
+// When a pause ends, the node must be reported as resumed, unless another pause replaced the first or the process exited.
 func TestPauses(t *testing.T) {
 	for _, test := range []struct {
 		news.FaultChanged
