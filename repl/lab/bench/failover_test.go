@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The time of the last gate move is read after the nodes agree, so it may be later than their agreement. The total
-// recovery time must then include it.
+// A gate may still start after the nodes have agreed on the owners, because bench reads the two times separately. The
+// total recovery time must run until the later of the two.
 func TestFailoverLatencies(t *testing.T) {
 	const (
 		answered = "leave until another node answers an entry"

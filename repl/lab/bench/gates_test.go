@@ -9,8 +9,9 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// parseViews parses gary's view and then harry's. A view such as "gary harry: larry - larry+gary" lists the live
-// members and then each gate's owners, with "-" for none. The second view settles 2 ns after the first.
+// parseViews builds gary's stats from the first view and harry's from the second. A view such as "gary harry: larry -
+// larry+gary" lists the live members and then each gate's owners, with "-" for none. The first view last changed at
+// settled, and the second 2 ns later.
 func parseViews(settled time.Time, views ...string) (all []*wire.StatsReply) {
 	for i, v := range views {
 		alive, owners, _ := strings.Cut(v, ":")
@@ -59,7 +60,7 @@ func TestShortAgreementIsNotStable(t *testing.T) {
 		for !a.update(views, time.Second) {
 			time.Sleep(time.Millisecond)
 			switch time.Since(begin) {
-			case 1 * time.Second, 3 * time.Second: // the views come to agree
+			case 1 * time.Second, 3 * time.Second: // the nodes agree briefly at 1 s, and for good at 3 s
 				views = parseViews(time.Now(), "gary harry: gary harry", "gary harry: gary harry")
 			case 1500 * time.Millisecond:
 				views = parseViews(time.Now(), other, "gary harry: gary harry")

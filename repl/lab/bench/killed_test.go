@@ -80,7 +80,6 @@ func fillAndTruncateLog(t *testing.T, cfg *Config, c *cluster) {
 	}
 }
 
-// launchJoiner starts a joining node without waiting for it to be ready.
 func launchJoiner(t *testing.T, c *cluster) *process.Node {
 	t.Helper()
 	joiner, err := c.group.Launch(joiningNode, []string{"--spaces", fmt.Sprint(lot.MaxSpaces)})
@@ -146,7 +145,7 @@ func pollVehicles(t *testing.T, cfg Config, joiner *process.Node, deadline time.
 		t.Fatalf("the runtime directory is one of %q, %v", dirs, err)
 	}
 	state = "no answer yet"
-	var poller *instance // nil until connected
+	var poller *instance
 	defer func() {
 		if poller != nil {
 			poller.client.Close()

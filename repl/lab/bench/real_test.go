@@ -106,7 +106,7 @@ func runNode(args []string) error {
 	return errors.Join(group.Wait(), claim.Release())
 }
 
-// directory is a runtime directory that assumes all its nodes belong to one cluster.
+// directory is a node's view of the runtime directory. It assumes that all nodes there belong to one cluster.
 type directory struct {
 	*discover.Reservation
 	dir, name string
@@ -193,7 +193,8 @@ func TestEveryWorkload(t *testing.T) {
 	}
 }
 
-// Requests must be measured at the leader under Raft, and at the first node otherwise.
+// The requests workload must label its rate as measured at the leader under Raft, and at the first node otherwise. The
+// failover workload must also time the gate moves separately, and they can't take longer than the whole recovery.
 func TestRequestsAtLeader(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -262,8 +263,8 @@ func TestReportAfterInterruption(t *testing.T) {
 		r, err = Run(ctx, cfg, ignoreResult)
 		ended <- err
 	}()
-	// Wait for plenty of entries. One is measured only after every node has reported it, which nodes do every
-	// flushInterval, or later if busy.
+	// Wait for plenty of entries, so that the report has at least one latency. An entry counts only once every node has
+	// reported it, and nodes report every flushInterval, or later if they are busy.
 	for _, e := range awaitNodes(t, cfg, 3) {
 		awaitEntries(t, e, 600)
 	}
@@ -276,7 +277,8 @@ func TestReportAfterInterruption(t *testing.T) {
 	}
 }
 
-// The freeze workload must report both phases, and must not leave a frozen process behind if interrupted.
+// The freeze workload must report figures both with and without a frozen node. If it is interrupted, it must not leave
+// the frozen process behind.
 func TestFreeze(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -334,7 +336,6 @@ func TestFreeze(t *testing.T) {
 	}
 }
 
-// awaitFrozen waits until the node's process is suspended.
 func awaitFrozen(t *testing.T, e discover.LiveNode) {
 	t.Helper()
 	ps, err := gopsutil.NewProcess(int32(e.PID))
@@ -347,7 +348,6 @@ func awaitFrozen(t *testing.T, e discover.LiveNode) {
 	}
 }
 
-// awaitNodes waits until the runtime directory lists count nodes.
 func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode) {
 	t.Helper()
 	testkit.Await(t, fmt.Sprint(count, " nodes run"), func() bool {
@@ -430,8 +430,8 @@ func TestMeasureRunningCluster(t *testing.T) {
 	}
 }
 
-// If a node of an existing cluster dies, bench must still remove its own vehicles, but not another benchmark's. It must
-// also warn before filling the lot.
+// If a node of an existing cluster dies, bench must still remove the vehicles that it added, and leave another
+// benchmark's alone. It must also warn before filling the lot.
 func TestRunningClusterLosesNode(t *testing.T) {
 	t.Parallel()
 	cfg := smallConfig(t, "convergence")

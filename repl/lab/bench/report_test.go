@@ -47,7 +47,7 @@ func TestNoCoordinatedOmission(t *testing.T) {
 	})
 }
 
-// Slow operations must not delay later ones, and an error must stop the loop.
+// Slow operations must not shift the times at which later ones are due, and an error must stop the loop.
 func TestOpenLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -281,7 +281,7 @@ func TestPlots(t *testing.T) {
 	}
 }
 
-// sleepUntil stands in for a preciseTimer, whose kernel timer ignores virtual time.
+// sleepUntil replaces preciseTimer in these tests, because that uses a kernel timer, which ignores virtual time.
 func sleepUntil(ctx context.Context, due time.Time) bool {
 	return wait.For(ctx, time.Until(due)) && ctx.Err() == nil
 }

@@ -11,7 +11,6 @@ import (
 	"parking/repl/lab/bench/chart"
 )
 
-// plotFunction samples y at each x.
 func plotFunction(xs []float64, y func(x float64) float64) (points []chart.Point) {
 	for _, x := range xs {
 		points = append(points, chart.Point{X: x, Y: y(x)})
@@ -38,7 +37,6 @@ func TestFitPowerLaw(t *testing.T) {
 			}
 		}
 	}
-	// Symmetric noise must not change the exponent.
 	g, ok := fitPowerLaw(plotFunction([]float64{1, 2, 4, 8}, func(x float64) float64 {
 		return x * x * map[float64]float64{1: 2, 2: 0.5, 4: 0.5, 8: 2}[x]
 	}))
@@ -59,8 +57,8 @@ func TestFitPowerLaw(t *testing.T) {
 	}
 }
 
-// sweepReport returns a sweep over three cluster sizes and two lot sizes. One latency and one value grow with the
-// number of nodes. A second value is always 0, which has no logarithm.
+// sweepReport returns a report covering three cluster sizes and two lot sizes. The latency and the value "sent" grow
+// with the number of nodes. The value "never" is always 0, so no power law fits it.
 func sweepReport() *Report {
 	r := testReport()
 	r.Results = nil

@@ -69,14 +69,14 @@ func TestCores(t *testing.T) {
 	}
 }
 
-// A run that uses up its CPU quota must get a note, unless it is too short to measure. The test burns real CPU time
-// against a virtual clock, so the machine's speed doesn't matter.
+// A run that uses up its CPU quota must be reported as saturated, unless it is too short to measure. The test burns a
+// fixed amount of real CPU time but measures elapsed time on a virtual clock, so the machine's speed doesn't matter.
 func TestSaturationNote(t *testing.T) {
 	setQuota(t, "2000 100000") // 20 ms of CPU time per second
 	for elapsed, want := range map[time.Duration]int{time.Second: 1, time.Hour: 0, 10 * time.Millisecond: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			tr := &trial{cluster: &cluster{}, Result: &Result{}, cfg: &Config{}}
-			for range 2 { // repeated runs share one note
+			for range 2 { // a second run must not add a second note
 				stop := tr.watchCPU()
 				for before := tr.cpuSeconds(); tr.cpuSeconds() < before+0.02; {
 				}
@@ -108,7 +108,7 @@ func TestOnlyOpenLoopsReportSaturation(t *testing.T) {
 }
 
 func TestGrowthReportsSaturation(t *testing.T) {
-	r := sweepReport() // its workload, idle, must get no note
+	r := sweepReport() // adds an unsaturated workload, which must get no note
 	for _, nodes := range []int{30, 3, 10} {
 		result := &Result{Workload: "convergence", Nodes: nodes, saturated: nodes >= 10}
 		result.addLatency("visible", time.Duration(nodes)*time.Millisecond)

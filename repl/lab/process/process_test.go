@@ -76,7 +76,6 @@ func (environment) Exec(_ context.Context, _ repl.CommandLine, _ repl.Options, o
 	return err
 }
 
-// open returns a group whose nodes are copies of the test binary.
 func open(t *testing.T, ledger string) *Group {
 	t.Helper()
 	temp := testkit.ShortDir(t)
@@ -133,8 +132,8 @@ func TestRestartAgainAndAgain(t *testing.T) {
 	}
 }
 
-// Socket paths are limited in length, but a node with the longest name must start however long the temporary
-// directory's path is. Its socket must be in that directory, and Close must clean up.
+// A node with the longest allowed name must start even if the temporary directory's path is too long for a Unix socket.
+// The socket must still be in that directory, and Close must clean up.
 func TestLongTemporaryDirectory(t *testing.T) {
 	for _, length := range []int{37, 49, 200} {
 		temp := testkit.ShortDir(t)
@@ -210,7 +209,9 @@ func TestEndsOfNodes(t *testing.T) {
 	}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	for range 50 { // select is random, but Wait must prefer the exit, or Close would blame nodes that left in time
+	// If the process has exited and the context is done, Wait must report the exit, or Close would blame nodes that
+	// left in time. Repeat the check because select chooses at random.
+	for range 50 {
 		if err := input.Wait(ended); err != nil {
 			t.Fatalf("a node that has ended: %v", err)
 		}

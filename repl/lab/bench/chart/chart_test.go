@@ -9,7 +9,6 @@ import (
 	"testing"
 )
 
-// picture holds the SVG elements that the tests inspect.
 type picture struct {
 	Charts []struct {
 		Polylines []struct {
@@ -33,7 +32,6 @@ func parse(t *testing.T, svg []byte) (p picture) {
 
 func formatPlain(v float64) string { return strconv.FormatFloat(v, 'g', 4, 64) }
 
-// Points must be placed correctly on both linear and logarithmic x axes.
 func TestPositions(t *testing.T) {
 	for _, log := range []bool{false, true} {
 		c := &Chart{
