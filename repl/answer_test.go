@@ -278,7 +278,8 @@ func TestAnswersFitTheScreen(t *testing.T) {
 		for _, width := range []int{60, 80, 200} {
 			for _, c := range commands {
 				lines := []string{"help " + c.Name}
-				if c.run != nil && c.minArgs == 0 && c.maxArgs <= 1 && c.Name != "kill-node" && c.Name != "story" { // a story isn't wrapped
+				// Also run the commands that need no arguments. Skip "story" because its output isn't wrapped.
+				if c.run != nil && c.minArgs == 0 && c.maxArgs <= 1 && c.Name != "kill-node" && c.Name != "story" {
 					lines = append(lines, c.Name)
 				}
 				for _, line := range append(lines, "read --limit 1", `why "ABCDEFGH 0 IJKLM"`, "diff gary") {
@@ -286,7 +287,7 @@ func TestAnswersFitTheScreen(t *testing.T) {
 					at := *larry
 					at.opt.Width, at.opt.Color = width, true
 					narrow := text.StripEscape(at.mustExec(line))
-					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" { // help drops its examples when narrow
+					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" { // "help" lists examples only when piped
 						t.Errorf("%s on %d columns:\n%s\non any:\n%s", line, width, narrow, wide)
 					}
 					for row := range strings.Lines(narrow) {
@@ -354,7 +355,7 @@ func TestDocumentBesideText(t *testing.T) {
 			both.opt.Document = document
 			changes := strings.HasPrefix(line, "track") || strings.HasPrefix(line, "gate ")
 			got := both.mustExec(line)
-			if changes { // running it again would fail, since the vehicle is already parked
+			if changes { // a second run would fail, since the vehicle is now parked
 				checkEqual(t, line, document.String(), `{"ok":true}`+"\n")
 				continue
 			}

@@ -135,8 +135,8 @@ func TestAwaitConvergedTimesOutIfANodeDoesNotAnswer(t *testing.T) {
 	})
 }
 
-// While it waits, "await" must tell a user at a terminal why the condition doesn't hold yet. Pipes and JSON consumers
-// must get no such note.
+// While it waits, "await" must tell a user at a terminal why the condition doesn't hold yet. Piped or JSON output must
+// not include that note.
 func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -161,7 +161,6 @@ func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 	})
 }
 
-// "await converged" must say which nodes it compared, and which it skipped because they had failed.
 func TestAwaitConvergedNamesNodes(t *testing.T) {
 	times := regexp.MustCompile(`[0-9.]+m?s\b`)
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -193,7 +192,7 @@ func TestAwaitConvergedCountsNodes(t *testing.T) {
 		larry.mustExec("await vehicle LATE 0s")
 		larry.mustFail("await converged 1 node", lot.Timeout, "timed out after 10s waiting for converged 1 node; alive: 2 (gary larry)")
 
-		larry.mustExec("isolate gary") // gary isn't marked as failed right away
+		larry.mustExec("isolate gary") // gary stops answering, but briefly still counts as alive
 		larry.mustFail("await converged 2 nodes 50ms", lot.Timeout,
 			"timed out after 50ms waiting for converged 2 nodes; no answer from gary")
 	})

@@ -12,7 +12,7 @@ import (
 )
 
 // When saving through a symlink, the backup must go beside the link, or beside its target if the link's directory is
-// read-only. The link gets its own disk, because permissions alone wouldn't stop root from writing.
+// read-only. Root ignores permissions, so the test puts the link on a disk that it can remount read-only.
 func TestBackupThroughLink(t *testing.T) {
 	for name, isReadOnly := range map[string]bool{"writable": false, "read-only": true} {
 		t.Run(name, func(t *testing.T) {

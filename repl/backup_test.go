@@ -123,7 +123,7 @@ func TestSaveNeverOverwritesBackup(t *testing.T) {
 	}
 }
 
-// If the backup fails, or the save that follows it, the directory must be left as it was.
+// If "save" fails while backing up or replacing the old file, it must leave the directory unchanged.
 func TestFailedBackupChangesNothing(t *testing.T) {
 	const diskSize = 1 << 20
 	for name, c := range map[string]struct {

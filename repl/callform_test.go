@@ -52,7 +52,7 @@ func TestParseReadsCalls(t *testing.T) {
 		if got := strings.Join(append([]string{l.name}, l.Args...), "|"); l.Err != nil || got != want {
 			t.Errorf("%q: %q, %v; want %q", line, got, l.Err, want)
 		}
-		// An attached terminal sends Text, and the node parses it again.
+		// An attached terminal sends l.Text to the node, so parsing that must give the same result.
 		if again := Parse(l.Text); again.Command != l.Command || strings.Join(again.Args, "|") != strings.Join(l.Args, "|") {
 			t.Errorf("%q: the node reads %q as %s %q", line, l.Text, again.name, again.Args)
 		}

@@ -113,7 +113,6 @@ func newNode(t *testing.T, cfg node.Config) *node.Node {
 	return n
 }
 
-// json returns a copy of the terminal that prints JSON instead of tables.
 func (a *terminal) json() *terminal {
 	b := *a
 	b.opt.Format = JSON

@@ -57,7 +57,6 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 	}
 }
 
-// Every command must reject one argument too few or too many, and accept its own example.
 func TestNumberOfArguments(t *testing.T) {
 	for _, c := range commands {
 		if c.minArgs > 0 {

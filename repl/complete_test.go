@@ -180,7 +180,7 @@ func TestCompleteFiles(t *testing.T) {
 		"source " + dir + "/o": dir + "/one.txt",
 		"source pipe/":         "", // opening a pipe would block
 		"source nowhere/":      "",
-		"source one.txt ":      "echo:source one.txt ", // "source" takes only one argument
+		"source one.txt ":      "echo:source one.txt ", // "source" takes one file, so this falls through to the session
 		"spaces ":              "echo:spaces ",
 	} {
 		if _, all := s.Complete(t.Context(), before); strings.Join(suggestionTexts(all), "|") != want {

@@ -61,7 +61,8 @@ func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 	})
 }
 
-// An invisible character in the file yields a different cookie. The commands must use it as is, but warn the user.
+// An invisible character in a cookie file changes the cookie. "cookie rotate" and "cookie accept" must keep the
+// character, but warn about it.
 func TestCookieWarnsOfInvisibleCharacters(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")

@@ -13,12 +13,12 @@ import (
 var (
 	digests      = regexp.MustCompile(`[0-9a-f]{4} [0-9a-f]{4}\b`)
 	incarnations = regexp.MustCompile(`/[0-9a-f]{4}\b`)
-	pullWay      = regexp.MustCompile(`\bpull\b`) // after a heal, a change can arrive by pull or by push
+	pullWay      = regexp.MustCompile(`\bpull\b`) // masked, since a change may arrive by pull or push after a heal
 	gaps         = regexp.MustCompile(` {2,}`)
 )
 
-// startPartitioned starts two nodes, parks ABC 123 and partitions them. It returns on a whole minute, once each has
-// marked the other as failed.
+// startPartitioned starts two nodes, parks ABC 123 and cuts the nodes off from each other. It waits until each has
+// marked the other as failed, and then until the next whole minute.
 func startPartitioned(l *testCluster) (larry, gary *terminal) {
 	larry, gary = l.start("larry"), l.start("gary")
 	larry.mustExec(`track_entry "ABC 123" 1`)

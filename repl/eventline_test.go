@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Every remote change is rendered as a line, so rendering must allocate nothing but the string.
+// renderEvent runs for every change from another node, so it must allocate only the string that it returns.
 func TestAllocationsOfPrintedLine(t *testing.T) {
 	e := node.Event{At: time.Now(), Kind: node.VehicleCame, Plate: "ABC 123", Gate: 1, Node: "gary"}
 	var line string

@@ -23,7 +23,8 @@ func passing(kind node.Kind, by string, i int) node.Event {
 	return node.Event{Kind: kind, Node: by, Plate: lot.Plate(fmt.Sprintf("P%d", i)), Gate: 1}
 }
 
-// A lone vehicle must appear after 100 ms. Bursts must be coalesced into summary lines, with a delay of at most a second.
+// A single vehicle event must be printed after 100 ms. A burst must be coalesced into summary lines, delayed by at most
+// a second.
 func TestManyVehiclesShareALine(t *testing.T) {
 	came := func(by string, n int) (all []node.Event) {
 		for i := range n {
@@ -33,7 +34,7 @@ func TestManyVehiclesShareALine(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		events []node.Event
-		pause  time.Duration // between events
+		pause  time.Duration
 		want   string
 	}{
 		"one":      {came("gary", 1), 0, "100ms > P0 came by gate 1               gary"},
@@ -223,7 +224,7 @@ func TestWatchDoesNotWaitForSlowTerminals(t *testing.T) {
 		for i := range 100 {
 			plate := fmt.Sprint("X", i)
 			gary.mustExec("track_entry " + plate + " 1")
-			larry.mustExec("await vehicle " + plate) // if the exit overtook the entry, larry would report neither
+			larry.mustExec("await vehicle " + plate) // if the exit arrived before the entry, larry would report neither
 			gary.mustExec("track_exit " + plate)
 		}
 		larry.mustExec("await converged")

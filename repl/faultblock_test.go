@@ -35,7 +35,7 @@ func TestFaultsListsSidesOfClass(t *testing.T) {
 }
 
 func TestFaultsWithLongestNames(t *testing.T) {
-	const prefix = "parking-staging-eu-central-one-" // abbreviated to # below
+	const prefix = "parking-staging-eu-central-one-" // "#" stands for this in the table
 	details := regexp.MustCompile(` ON .*? BY #0`)
 	for _, c := range []struct {
 		name     string
@@ -68,7 +68,8 @@ func TestFaultsWithLongestNames(t *testing.T) {
 	}
 }
 
-// A Go program can label arbitrary links as a partition, so "faults" must not assume that the cuts form sides.
+// A Go program can inject any set of cuts and call it a partition. If the cuts don't split the nodes into sides,
+// "faults" must list them as cuts.
 func TestOneWayCutHasNoSides(t *testing.T) {
 	var f node.FaultState
 	f.Links = map[fault.Link]fault.Effect{{From: "a", To: "b"}: {Cut: true}}

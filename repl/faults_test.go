@@ -168,7 +168,8 @@ func TestAnswersAndEventsOfFaultCommands(t *testing.T) {
 	})
 }
 
-// The answer, the event and "faults" must all list the live nodes on each side, including any that the command left out.
+// A partition's sides must include live nodes that the command didn't mention, and omit failed ones. This applies to
+// the answer, the event and the output of "faults".
 func TestPartitionNamesTheNodesOnAllSides(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")
@@ -206,7 +207,6 @@ func TestPartitionNamesTheNodesOnAllSides(t *testing.T) {
 	})
 }
 
-// After a partial heal, "faults" must show what remains of the fault.
 func TestFaultsAfterPartialHeal(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -245,7 +245,8 @@ func TestSecondPartition(t *testing.T) {
 		for _, c := range []struct{ first, second, want string }{
 			{"partition larry gary | harry moe", "partition larry | gary harry moe", "partitioned: larry | gary | harry moe; earlier faults are still active"},
 			{"partition larry gary | harry moe", "partition larry gary | harry moe", "partitioned: larry gary | harry moe"},
-			{"link gary>harry cut", "partition larry | gary harry moe", "partitioned: larry | gary harry moe"}, // gary reaches harry through moe
+			// gary can still reach harry through moe, so they stay on one side.
+			{"link gary>harry cut", "partition larry | gary harry moe", "partitioned: larry | gary harry moe"},
 			{"link gary>harry cut", "partition larry moe | gary harry", "partitioned: larry moe | gary | harry; earlier faults are still active"},
 			{"link harry>gary delay 5ms", "partition larry moe | gary harry", "partitioned: larry moe | gary harry"},
 		} {
@@ -274,7 +275,8 @@ func TestShortenSidesCountsTheNodesOfLongSides(t *testing.T) {
 	}
 }
 
-// The shell takes the terminal back from a stopped process, so a user at a screen must be told about "fg".
+// When a node's process is stopped, its shell takes over the terminal. "pause" and "resume" must therefore mention
+// "fg", unless their output is piped.
 func TestPauseExplainsForeground(t *testing.T) {
 	for line, want := range map[string]string{
 		"pause gary":    "ok   gary's process is stopped, until \"resume gary\"; after the pause, type \"fg\" in gary's terminal if it shows the shell\n",

@@ -55,7 +55,6 @@ func TestHelpFitsAWindow(t *testing.T) {
 	}
 }
 
-// docs/commands.md must group the commands under the same headings as "help".
 func TestDocsHaveGroupsOfHelp(t *testing.T) {
 	page, err := os.ReadFile("../docs/commands.md")
 	if err != nil {
@@ -73,7 +72,8 @@ func TestDocsHaveGroupsOfHelp(t *testing.T) {
 	}
 }
 
-// Whichever group gains commands, "help" must list them all and keep its columns aligned and balanced.
+// Adding commands to any group must not break the layout of "help": it must still list them all in two aligned,
+// balanced columns.
 func TestHelpWithMoreCommands(t *testing.T) {
 	original := commands
 	t.Cleanup(func() { commands = original })

@@ -17,7 +17,8 @@ import (
 	"parking/repl/internal/lotfile"
 )
 
-// longestVehicle returns a distinct vehicle for each i, whose line in a saved lot is as long as it can be without conflicts.
+// longestVehicle returns a distinct vehicle for each i. Its plate, gate and node name take as many bytes as possible in
+// a saved lot. It has no conflicts.
 func longestVehicle(i int) lot.Vehicle {
 	plate := []rune(strings.Repeat("🚗", lot.MaxPlate))
 	for at := 0; i > 0; at, i = at+1, i/64 {
@@ -29,7 +30,7 @@ func longestVehicle(i int) lot.Vehicle {
 
 var largestHead = lotfile.Lot{Format: lotfile.Format, Version: lotfile.Version, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
 
-// writtenSize returns how many bytes are written when saving count of the longest vehicles under a size limit.
+// writtenSize saves count vehicles from longestVehicle with the given size limit, and returns the number of bytes written.
 func writtenSize(count, limit int) (size int, err error) {
 	out := new(bytes.Buffer)
 	err = largestHead.Write(out, func(yield func(lot.Vehicle) bool) {
@@ -47,8 +48,8 @@ func TestMillionLongestVehiclesFit(t *testing.T) {
 	}
 }
 
-// Saving must enforce its size limit to the byte, since "load" would reject a larger file, and must give up soon after
-// exceeding it.
+// Saving must fail if the file is even one byte over the size limit, since "load" would reject it. It must also stop
+// writing soon after passing the limit.
 func TestSaveStopsAtLimit(t *testing.T) {
 	limit, _ := writtenSize(10, MaxSavedLotSize)
 	if _, err := writtenSize(10, limit); err != nil {
@@ -106,14 +107,15 @@ func (s brokenLot) Exec(ctx context.Context, line CommandLine, opt Options, out,
 	return s.err
 }
 
-// "save" must leave the old file intact if the node dies at any point in its answer, or if "load" would reject the new file.
+// "save" must leave the old file intact if the node dies partway through answering "read", or if "load" would reject
+// the new file.
 func TestSaveKeepsOlderFile(t *testing.T) {
 	var whole strings.Builder
 	_ = smallLot{}.Exec(t.Context(), Parse("read"), Options{}, &whole, nil)
 	gone := lot.Refuse(lot.Unknown, "larry ended before it answered")
 	cases := map[brokenLot]string{
 		{text: strings.Replace(whole.String(), "2026-", "2926-", 1)}: `"load" would refuse ABC 123, because it came in at 2926-`,
-		{text: strings.TrimSuffix(whole.String(), "]}")}:             "", // whatever error encoding/json returns
+		{text: strings.TrimSuffix(whole.String(), "]}")}:             "", // truncated JSON; any error will do
 	}
 	for end := range whole.Len() + 1 {
 		cases[brokenLot{text: whole.String()[:end], err: gone}] = gone.Error()

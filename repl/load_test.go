@@ -19,8 +19,8 @@ import (
 //go:embed internal/lotfile/testdata/example.json
 var exampleLot string
 
-// Loading the same file on two nodes concurrently must restore each vehicle once, along with its conflicts under the
-// CRDT ledger. Other commands must then treat those vehicles like any others.
+// If two nodes load the same file concurrently, each vehicle must be restored only once. The CRDT ledger must restore
+// its conflicts too. Other commands must then treat loaded vehicles like any others.
 func TestSaveAndLoad(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
@@ -116,7 +116,6 @@ func TestSaveReplacesWhatLoadReads(t *testing.T) {
 	}
 }
 
-// "load" must treat different Unicode forms of a plate as the same vehicle.
 func TestLoadNormalizesPlates(t *testing.T) {
 	dir := t.TempDir()
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -151,8 +150,8 @@ func TestLoadNormalizesPlates(t *testing.T) {
 	})
 }
 
-// A Raft node that has lost its majority must save its own copy and warn that it may be stale. A node with no lot yet
-// must refuse.
+// Without a majority, "save" on a Raft node must write the node's own copy and warn that it may be stale. It must fail
+// if the lot hasn't opened yet.
 func TestSaveWithoutMajority(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot.json")
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -175,8 +174,9 @@ func TestSaveWithoutMajority(t *testing.T) {
 		}
 		var document strings.Builder
 		both := &Shell{Session: larry.Engine, Name: "larry", Options: Options{Document: &document}, Out: io.Discard, Remarks: io.Discard}
+		// The JSON must not include the answers to the queries that "save" runs internally.
 		if err := both.Exec(t.Context(), "save "+file); err != nil || document.String() != `{"ok":true,"stale":false,"age_seconds":0}`+"\n" {
-			t.Errorf("the JSON beside the text is %q, %v", document.String(), err) // must omit the output of save's own queries
+			t.Errorf("the JSON beside the text is %q, %v", document.String(), err)
 		}
 		gary.crash()
 		harry.crash()

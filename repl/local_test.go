@@ -11,7 +11,6 @@ func readLine(answer string) string {
 	return digest.ReplaceAllString(first, "digest X")
 }
 
-// "read" must report which peers agree with this node, which differ and which don't answer.
 func TestReadComparesNodes(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary, harry := l.start("larry"), l.start("gary"), l.start("harry")
@@ -35,7 +34,7 @@ func TestReadComparesNodes(t *testing.T) {
 	})
 }
 
-// If only a setting is still in flight, "read" must not suggest that the vehicles differ.
+// If a peer has missed only a change of settings, "read" must report that it has the same vehicles.
 func TestReadTellsVehiclesFromOtherChanges(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, _ := l.start("larry"), l.start("gary")

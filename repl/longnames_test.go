@@ -25,7 +25,8 @@ func podNames(count, length int) (names []string) {
 	return names
 }
 
-// execOnScreen runs line on a colour screen, checks that the answer fits, and returns it without colours.
+// execOnScreen runs line as if on a colour terminal of the given width. It fails the test if the answer is wider, and
+// returns it without colours.
 func execOnScreen(at terminal, width int, line string) string {
 	at.t.Helper()
 	at.opt.Width = width

@@ -10,7 +10,8 @@ import (
 	"parking/node"
 )
 
-// The version vector grows with every node start. "status" must abbreviate it in text, but keep it complete in JSON.
+// The version vector gains an entry each time a node starts. "status" must abbreviate a long one in text, but print all
+// of it in JSON.
 func TestStatusShortensLongVersion(t *testing.T) {
 	for _, c := range []struct {
 		nodes, starts int

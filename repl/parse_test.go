@@ -141,7 +141,7 @@ func TestLongWordAllocs(t *testing.T) {
 	testkit.CheckAllocs(t, 500, 1, func() { Parse(line) })
 }
 
-// A semicolon must be parsed the same way however many semicolons or spaces follow it.
+// The parser looks ahead after a semicolon. Long runs of semicolons or spaces must not change the result.
 func TestParseFarBehindSemicolon(t *testing.T) {
 	word := "A" + strings.Repeat(";", 1000) + "B"
 	for line, want := range map[string]string{
@@ -156,7 +156,7 @@ func TestParseFarBehindSemicolon(t *testing.T) {
 	}
 }
 
-// These lines force a lookahead at every character or word.
+// These maximum-length lines expose any quadratic cost in the parser's lookahead.
 func BenchmarkParseLongestLine(b *testing.B) {
 	for name, part := range map[string]string{"letters": "x", "words": "x ", "semicolons": ";", "spaced": "; ", "statements": "x; "} {
 		line := "read " + strings.Repeat(part, (maxLine-len("read x"))/len(part)) + "x"

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 )
 
-// The parser must accept lines pasted from web pages, documents, chats and other programming languages.
 func TestParseAcceptsPastedLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"track_entry\u00a0\"ABC 123\"\u202f1":   "track_entry|ABC 123|1",
@@ -109,7 +108,7 @@ func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 			}
 		}
 		larry.mustExec("track_exit \"\u00dc 1\"")
-		larry.mustExec("larry> why \"U\u0308 1\"") // live pages may pass a pasted prompt on to the node
+		larry.mustExec("larry> why \"U\u0308 1\"") // the live page may send a line with its pasted prompt
 		larry.mustExec("track_entry \"U\u0308 1\" 1")
 		larry.mustExec("gate 1 exit \"\u00dc 1\"")
 	})
@@ -141,7 +140,6 @@ func TestExecIgnoresAPastedPrompt(t *testing.T) {
 	}
 }
 
-// Run must accept the encodings and line endings that common editors produce.
 func TestRunReadsAllCommonTextFiles(t *testing.T) {
 	const text = "read \u00dc\nspaces\ngates"
 	wide := func(order binary.AppendByteOrder) string {

@@ -17,8 +17,8 @@ func TestPlainMakesOneLine(t *testing.T) {
 	checkEqual(t, "the text", Plain(errors.New("it said:\n  one\ntwo\x1b[2J")), "it said: one; two?[2J")
 }
 
-// Plain must leave printable text alone, even if it looks like a package prefix. An error goes through it three times:
-// on the node, in a LineError and at the terminal.
+// Plain must not alter printable user input, even if it looks like a package prefix such as "node: ". An error passes
+// through Plain three times: on the node, in a LineError and at the terminal.
 func TestPlainKeepsPrintableText(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -34,10 +34,10 @@ func TestPlainKeepsPrintableText(t *testing.T) {
 	}
 }
 
-// Any error may reach a user, so Plain must strip package prefixes such as "repl: " from all error messages in the
-// source, apart from the listed exceptions.
+// Any error may reach a user, so Plain must strip package prefixes such as "repl: ". The test scans the source for
+// error messages and tries each one.
 func TestPackageNamesReachNobody(t *testing.T) {
-	exceptions := regexp.MustCompile(`^(history: |` + // the noun, as in "larry keeps no history: CAUSE"
+	exceptions := regexp.MustCompile(`^(history: |` + // not the package here: "larry keeps no history: CAUSE"
 		`session: Config|lot: $|prompt: |repl: quit|repl: the node is to die)`) // never shown to users
 	begin := regexp.MustCompile("(?:errors\\.New\\(|Errorf\\(|Usagef\\(|Refuse\\([\\w.]+,|Error\\(\\) string \\{\\s*return)\\s*[\"`](\\w+: [^\"`]*)")
 	packages, texts := make(map[string]bool), make(map[string]string) // texts maps each message to its file

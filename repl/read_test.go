@@ -14,7 +14,7 @@ import (
 
 // heapMeter is a writer that discards its input and samples the heap size every 512 KiB.
 type heapMeter struct {
-	written int    // bytes since the last sample
+	written int
 	most    uint64 // peak heap size
 }
 

@@ -12,7 +12,6 @@ import (
 	"parking/node"
 )
 
-// Errors must explain the problem and, where possible, the remedy. A failed command must change nothing.
 func TestErrorsExplainWhatToDo(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")

@@ -17,8 +17,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Saving through a symlink must fsync both directories, the link's for the backup and the target's for the new file, but
-// succeed even if that fails. Inject fails the test if the call is never made, which proves that the sync is attempted.
+// Saving through a symlink must fsync the link's directory, which holds the backup, and the target's directory. The
+// save must succeed even if a sync fails. Inject fails the test if the call is never attempted.
 func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	for name, fault := range map[string]fulldisk.Fault{
 		"sync of the file's directory":   {Calls: []string{"fsync"}, Error: "EINVAL", When: "1+", Files: []string{"real"}},
@@ -44,8 +44,8 @@ func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	}
 }
 
-// A bind-mounted file can't be replaced, and the error must say what to do instead. That goes for a read-only directory
-// too, as is common in containers, where the save fails before the rename.
+// A bind-mounted file can't be replaced, so "save" must suggest mounting its directory instead. It must do so even if
+// the directory is read-only, which is common in containers and makes the save fail before the rename.
 func TestSaveToMountedFile(t *testing.T) {
 	for name, isReadOnly := range map[string]bool{"writable directory": false, "read-only directory": true} {
 		t.Run(name, func(t *testing.T) {
@@ -72,8 +72,8 @@ func TestSaveToMountedFile(t *testing.T) {
 	}
 }
 
-// Saving to a redirected /dev/stdout must replace the file that the shell opened. The test imitates its link to
-// /proc/self/fd/1.
+// If stdout is redirected to a file, saving to /dev/stdout must replace that file. A symlink into /proc/self/fd stands
+// in for /dev/stdout.
 func TestReplaceRedirectedOutput(t *testing.T) {
 	dir := t.TempDir()
 	out, err := os.Create(filepath.Join(dir, "out"))
@@ -87,7 +87,7 @@ func TestReplaceRedirectedOutput(t *testing.T) {
 	}
 
 	mustReplace(t, stdout)
-	err = ReplaceFile(stdout, []byte("newer"), 0o600) // the descriptor still refers to the old file
+	err = ReplaceFile(stdout, []byte("newer"), 0o600) // the descriptor now refers to a deleted file
 
 	if want := "deleted file"; !strings.Contains(fmt.Sprint(err), want) {
 		t.Errorf("replacing it again: got %v, want an error about a %s", err, want)
@@ -110,8 +110,8 @@ func aclWithReader(uid int) []byte {
 	return acl
 }
 
-// A save must preserve the file's ACL, or its absence. Copying only the mode would expose a file with an ACL to its
-// group, and a file without one to the user in the directory's default ACL.
+// The new file and the backup must have the old file's ACL, or none if it had none. Losing an ACL would let the owning
+// group read them, and inheriting the directory's default ACL would let another user do so.
 func TestSaveKeepsAccessControlList(t *testing.T) {
 	const fileACL, defaultACL = "system.posix_acl_access", "system.posix_acl_default"
 	acl := aclWithReader(os.Getuid())

@@ -28,8 +28,8 @@ func checkContent(t *testing.T, path, want string) {
 	}
 }
 
-// The temporary file must stay out of $TMPDIR, which other users may be able to read even if the target's directory is
-// private.
+// The temporary file must be created beside the target. In $TMPDIR, other users might be able to read a file meant for
+// a private directory.
 func TestTemporaryFileIsBesideTarget(t *testing.T) {
 	dir, temp := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", temp)
@@ -49,7 +49,7 @@ func TestTemporaryFileIsBesideTarget(t *testing.T) {
 	}
 }
 
-// A backup job that runs as root must not lock the user out of the file or its backup.
+// If root saves over a user's file, as a cron job might, the user must keep access to the file and its backup.
 func TestSaveKeepsOwnerGroupAndMode(t *testing.T) {
 	type access struct {
 		uid, gid uint32
@@ -113,8 +113,8 @@ func TestReplaceFileFollowsLinks(t *testing.T) {
 	}
 }
 
-// A failed save normally removes its backup, but must keep it if the file was replaced: a rename can take effect and
-// still report an error.
+// A failed save normally removes its backup. It must keep the backup if the file was in fact replaced, since a rename
+// can take effect and still report an error.
 func TestBackupOutlivesReplacedFile(t *testing.T) {
 	dir := t.TempDir()
 	writeFiles(t, dir, map[string]string{"lot": "old"})

@@ -14,8 +14,8 @@ import (
 // TestEveryEntrance, in cmd/parking, covers node prefixes such as "gary>" for every way of entering a command. It
 // starts processes and needs the long tag.
 
-// A line such as "gary> read" is parsed again on gary, which must find the same command and arguments, and no second
-// node prefix.
+// For a line such as "gary> read", the text after the prefix is sent to gary and parsed again. That must yield the same
+// command and arguments, and no further node prefix.
 func TestRoutedTextMeansTheSame(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -33,7 +33,8 @@ func TestRoutedTextMeansTheSame(t *testing.T) {
 	}
 }
 
-// A prefix on "watch" or "source" must also apply to the lines they run, or "gary> watch quit" would stop larry.
+// A node prefix on "watch" or "source" must carry over to the commands that they run. Otherwise "gary> watch quit",
+// typed at larry, would stop larry.
 func TestWrappedLineEndsNoOtherNode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "commands")
 	for _, command := range []string{"quit", "kill-node", `kill-node ""`} {

@@ -37,7 +37,8 @@ func (a *terminal) mustKeepBackup(path string) {
 	}
 }
 
-// A node that restarts behind a cut may save to a new file, but must not overwrite saved vehicles until it has caught up.
+// A node that restarts behind a cut is missing the lot's vehicles. It may save to a new file, but must not overwrite a
+// saved lot until it has caught up.
 func TestSaveWhileCutOff(t *testing.T) {
 	dir := t.TempDir()
 	backup := filepath.Join(dir, "lot.json")
@@ -48,7 +49,7 @@ func TestSaveWhileCutOff(t *testing.T) {
 		ann.mustExec("partition ann | ben --keep")
 		ann.mustExec("await members 1")
 		ann.mustSave(backup, "lot.json")
-		ann.mustSave(backup, "lot.json") // the cut alone is no reason to refuse
+		ann.mustSave(backup, "lot.json") // ann has the lot, so it may overwrite the file despite the cut
 		ben.crash()
 		ben = l.start("ben")
 		ben.mustExec("track_entry TWO 1")
@@ -64,8 +65,8 @@ func TestSaveWhileCutOff(t *testing.T) {
 	})
 }
 
-// A node whose --join address doesn't answer may be its cluster's last survivor, so "save" must trust its copy unless
-// it has never been used.
+// A node whose --join address doesn't answer may be its cluster's last survivor, so "save" must let it overwrite a
+// saved lot. The exception is a node that started empty and has never held a vehicle.
 func TestSaveWhileJoinIsSilent(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "lot.json")
 	withCluster(t, func(_ *testing.T, l *testCluster) {

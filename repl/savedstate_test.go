@@ -40,8 +40,8 @@ func TestLotStaysSaved(t *testing.T) {
 	})
 }
 
-// A change made while a terminal writes the file must leave the lot unsaved, unless it only moves a gate. Terminals
-// older than 0.5.0 report only the end of a save, not its start.
+// If the lot changes during a save, IsSaved must report false, unless the change only moved a gate. IsSaved must also
+// work with terminals older than 0.5.0, which don't tell the node when a save starts.
 func TestChangeDuringSave(t *testing.T) {
 	for name, c := range map[string]struct {
 		beforeRead, afterRead string

@@ -31,7 +31,6 @@ func (smallLot) Exec(_ context.Context, line CommandLine, _ Options, out, _ io.W
 	return err
 }
 
-// On a full disk, "save" must fail and leave the old file intact.
 func TestSaveOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lot.json", func(path string) error {
 		s := newTestShell(Options{})
@@ -44,8 +43,8 @@ func TestSaveOnFullDisk(t *testing.T) {
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
 }
 
-// A new file must be private, because it contains plates. An existing file must keep its mode, and a symlink must not
-// be replaced.
+// A newly created file must have mode 0600, because it contains plates. An existing file must keep its mode, and a
+// symlink must stay a symlink.
 func TestSaveKeepsPermissionsAndLinks(t *testing.T) {
 	dir := t.TempDir()
 	file, shared, link := filepath.Join(dir, "lot.json"), filepath.Join(dir, "shared.json"), filepath.Join(dir, "link.json")
@@ -101,8 +100,8 @@ func (s *changingLot) Exec(_ context.Context, line CommandLine, opt Options, out
 	return writeJSON(out, object{{"node", "larry"}, {"ledger", "raft"}, {"digest", fmt.Sprint(s.plates)}, {"age_seconds", 61}, {"spaces", object{{"total", 33}}}, {"vehicles", vehicles}})
 }
 
-// After each save, the file must hold the latest lot, with nothing beside it but backups. A failed save must leave it
-// unchanged.
+// After each save, the file must hold the latest lot, and the directory must contain nothing else except backups. A
+// failed save must leave the file unchanged.
 func TestSaveAgainAndAgain(t *testing.T) {
 	dir := t.TempDir()
 	session := &changingLot{errs: make(map[string]error)}
@@ -110,7 +109,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 	s.Session, s.SaveDir = session, dir
 	s.Expand = func(path string) (string, error) { return strings.Replace(path, "~", "home", 1), nil }
 	noMajority := lot.Refuse(lot.Unreachable, "no majority")
-	want := []string(nil) // plates expected in the file
+	want := []string(nil)
 	backups := 0
 	for i, c := range []struct {
 		plates string
@@ -122,7 +121,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		{"C", map[string]error{"gates": noMajority}, ""},
 		{"C", map[string]error{"read": lot.Refuse(lot.Refused, "no")}, ""},
 		{"C", map[string]error{"read": noMajority, "read --stale": noMajority}, ""},
-		{"", map[string]error{"read": noMajority}, ""}, // an empty stale copy may mean that the node has no lot yet
+		{"", map[string]error{"read": noMajority}, ""}, // refused: the stale copy is empty, so the node may never have had the lot
 		{"C", map[string]error{"read": noMajority}, "ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; larry has no majority, so other nodes may have later changes\n"},
 		{"C", map[string]error{"read": lot.Refuse(lot.Unreachable, consensus.TwoLots+"; gary keeps the older one")},
 			"ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; there are two lots, and the file has only the vehicles of this one\n"},

@@ -28,7 +28,7 @@ func checkFileNames(t *testing.T, dir, when string, want ...string) {
 	}
 }
 
-// startThree starts larry, gary and harry, and parks a vehicle so that all the lots they save share an entry.
+// startThree starts larry, gary and harry, and parks a vehicle. That shared entry tells "save" that their lots are related.
 func (l *testCluster) startThree(ledger string) (larry, gary, harry *terminal) {
 	config := func(c *node.Config) { c.Ledger = ledger }
 	larry, gary, harry = l.start("larry", config), l.start("gary", config), l.start("harry", config)
@@ -38,8 +38,8 @@ func (l *testCluster) startThree(ledger string) (larry, gary, harry *terminal) {
 	return larry, gary, harry
 }
 
-// A lagging node must back up a newer file before replacing it, even though it has no reason to doubt its copy and
-// shares an entry with the file. A missed exit counts too, because loading the older lot would bring the vehicle back.
+// If the file has changes that the node has missed, "save" must back it up before replacing it, even if the node
+// doesn't know that it's lagging. A missed exit counts too, because loading the older lot would bring the vehicle back.
 func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		for _, missed := range []string{"track_entry NEW 1", "track_exit LEAVES", "set spaces 7"} {
@@ -74,8 +74,9 @@ func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	}
 }
 
-// Each save finds a file with a change that is still in flight, and must wait for it rather than make a backup. The
-// delay is short enough for a pull to repair a lost push within catchUpTimeout.
+// Two nodes take turns saving to one file, which each time holds a change that the saving node may not have received
+// yet. "save" must wait for the change rather than make a backup. The link delay leaves time to pull a lost change
+// within catchUpTimeout.
 func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
@@ -98,8 +99,8 @@ func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	}
 }
 
-// Loaded entries get synthetic authors, which are identical in every cluster that loads the same file. "save" must not
-// take them as a sign of shared history and wait for missed changes.
+// "load" attributes entries to made-up replicas, which are the same in every cluster that loads the file. "save" must
+// not conclude from them that it has missed changes from those other clusters, and wait or make a backup.
 func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "lot")
@@ -124,7 +125,7 @@ func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	})
 }
 
-// A lateLot is a smallLot whose node receives larry's second change only during "read".
+// A lateLot is a smallLot whose version vector advances from 1 to 2 during "read", as if a change had just arrived.
 type lateLot struct {
 	smallLot
 	ledger  string
@@ -146,15 +147,15 @@ func (s *lateLot) Exec(ctx context.Context, line CommandLine, opt Options, out, 
 	return err
 }
 
-// Only a linearizable read is sure to include a change that arrives during "read". Under the CRDT ledger it may have
-// just missed the snapshot, so the old file must be backed up.
+// The old file has a change that reaches the node while "save" is reading the lot. Raft's linearizable read is sure to
+// include the change. A CRDT snapshot might not, so only the CRDT ledger needs a backup.
 func TestChangeThatArrivesDuringSave(t *testing.T) {
 	old := strings.Replace(fileWith(sharedVehicle), `"spaces"`, `"seen":{"larry/01":2},"spaces"`, 1)
 	for ledger, want := range map[string][]string{"crdt": {"lot", "lot.bak"}, "raft": {"lot"}} {
 		dir := t.TempDir()
 		writeFiles(t, dir, map[string]string{"lot": old})
 		synctest.Test(t, func(t *testing.T) {
-			time.Sleep(time.Until(time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC))) // the vehicle must not be from the future
+			time.Sleep(time.Until(time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC))) // "save" rejects entries dated in the future
 			s := newTestShell(Options{})
 			s.Session = &lateLot{ledger: ledger}
 			s.SaveDir = dir
@@ -168,8 +169,8 @@ func TestChangeThatArrivesDuringSave(t *testing.T) {
 	}
 }
 
-// In a small lot, the missed changes can replace every vehicle. The note must then give both reasons for the backup, or
-// the newer lot would seem merely unrelated.
+// If the changes that a node has missed replaced every vehicle, the file is newer than the node's lot and shares no
+// entry with it. The note about the backup must say both, or the file would seem merely unrelated.
 func TestNoteGivesBothReasonsForBackup(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot")
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -202,7 +203,7 @@ func TestSaveKeepsFileThatWasSavedMeanwhile(t *testing.T) {
 				t.Errorf("saving on the lagging node: got %v, want success", err)
 			}
 		})
-		synctest.Wait() // until harry's read blocks waiting for a majority
+		synctest.Wait() // wait until harry's read is blocked for lack of a majority
 		larry.mustSave(file, "2 vehicles saved in "+file)
 		newer := readFiles(t, dir)["lot"]
 
@@ -235,8 +236,8 @@ func TestInterruptedWaitKeepsFile(t *testing.T) {
 	})
 }
 
-// "save" may ask a lagging node for its version vector dozens of times. Those queries must not be published, or they
-// would push the user's commands off the live page.
+// "save" may ask a lagging node for its version vector dozens of times. The live page must not show those queries,
+// which would crowd out the user's commands.
 func TestLivePagesHideVersionQueries(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot")
 	withCluster(t, func(t *testing.T, l *testCluster) {

@@ -8,7 +8,7 @@ import (
 	"parking/node"
 )
 
-// If "set ack" succeeds without a warning, the next write must work. Otherwise the user must be told right away.
+// If a value would make the next write fail, "set ack" must refuse it or print a warning.
 func TestAckThatIsAcceptedWorks(t *testing.T) {
 	hasCode := func(err error, code lot.Code) bool {
 		return err == nil && code == "" || err != nil && lot.CodeOf(err) == code

@@ -20,7 +20,7 @@ import (
 // ctx is done, "kill-node" returns ErrDie and "status" prints three lines.
 type echo struct {
 	lines []string
-	opt   Options // passed with the last line
+	opt   Options // options of the latest Exec call
 }
 
 func (e *echo) Exec(ctx context.Context, typed CommandLine, opt Options, out, remarks io.Writer) error {
@@ -53,7 +53,6 @@ func (e *echo) Complete(_ context.Context, before string) []Suggestion {
 	return []Suggestion{{Text: "echo:" + before}}
 }
 
-// testShell is a Shell on an echo session that captures its output.
 type testShell struct {
 	Shell
 	echo         echo
@@ -233,7 +232,7 @@ func TestAnswersOfTerminalCommands(t *testing.T) {
 	if fmt.Sprint(shows) != "[false true false true false true]" {
 		t.Errorf("events were switched %v", shows)
 	}
-	s := newTestShell(Options{Format: JSON}) // Events and History are nil
+	s := newTestShell(Options{Format: JSON})
 	for _, line := range []string{"events off", "history"} {
 		if err := s.Exec(t.Context(), line); err != nil {
 			t.Errorf("Exec(%q) on a shell without Events or History: unexpected error: %v", line, err)

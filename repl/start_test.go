@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// When the limit expires, the context's cause must name the slow operation. If the caller cancels first, it must remain
-// context.Canceled.
+// When the limit expires, the context's cause must name the slow operation. If the caller cancels first, the cause must
+// be context.Canceled.
 func TestTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := WithTimeLimit(t.Context(), "a step", time.Second)

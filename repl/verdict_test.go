@@ -121,7 +121,7 @@ func TestVerdict(t *testing.T) {
 	})
 }
 
-// Without histories, the verdict must judge only the current state, and leave the other checks open.
+// If nodes keep no history, "verdict" must check only the current state, and mark the checks that need a history as "open".
 func TestVerdictWithoutHistories(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -154,7 +154,7 @@ func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	}
 }
 
-// A broken promise must be reported only once, in text and in JSON.
+// The verdict must show the evidence for a broken promise. In JSON, the error that follows must not print a second document.
 func TestAnswersForABrokenPromise(t *testing.T) {
 	at := time.Date(2026, 1, 2, 12, 3, 1, 0, time.UTC)
 	r := verdict.Report{Ledger: "crdt", Outcome: verdict.Broken, Reached: []string{"gary"}, Checks: []verdict.Check{
@@ -226,8 +226,8 @@ func TestVerdictFailsAfterALostChange(t *testing.T) {
 	})
 }
 
-// forged is an archive holding a made-up history for a dead node, zed, which acknowledged a change after two other
-// nodes had received it.
+// forged is an archive with a made-up history in which a dead node, zed, acknowledged an entry that two other nodes
+// supposedly had. No live node has that entry.
 type forged struct {
 	*records.Dir
 	t *testing.T
@@ -249,8 +249,8 @@ func (f forged) Stored() ([]records.Stored, error) {
 	return []records.Stored{{Host: zed, Segments: l.Segments}}, nil
 }
 
-// A partitioned node runs its gates until it notices that it has lost the majority, so the explanation must not blame
-// pauses alone.
+// Under Raft, a gate can run on two nodes until a partitioned one notices that it has lost the majority. The verdict's
+// explanation must therefore mention partitions as well as pauses.
 func TestRaftSplitReasonCoversPartitions(t *testing.T) {
 	split := verdict.Check{Name: "gates", Word: "split", Findings: []verdict.Finding{{Level: verdict.Allowed}}}
 

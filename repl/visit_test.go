@@ -76,7 +76,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	}
 }
 
-// Prompts inside a sourced file must not redirect its commands to another node.
+// A node prefix such as "gary>" inside a sourced file must not send commands to that node.
 func TestSourceStaysOnItsNode(t *testing.T) {
 	s, gary, _ := newVisitor()
 	path := filepath.Join(t.TempDir(), "commands")

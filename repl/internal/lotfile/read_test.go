@@ -147,8 +147,8 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 	}
 }
 
-// encoding/json reports syntax errors differently in each Go version. The test plants one at every position, so it
-// knows which line must be reported.
+// Read must report the right line for a syntax error at any position, although encoding/json describes such errors
+// differently in each Go version.
 func TestFaultAnywhereInLot(t *testing.T) {
 	isInText := false
 	for at, r := range exampleLot {
@@ -180,7 +180,7 @@ func TestFaultAnywhereInLot(t *testing.T) {
 	}
 }
 
-// Given some other kind of file, "load" must say so, and suggest what to do where it can.
+// Given a file that isn't a saved lot, Read must say so and, where possible, suggest what to do.
 func TestLoadNamesOtherFiles(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"lot.json":     {"\r\n", `is empty; "load" reads only files that "save" has written`},
@@ -211,7 +211,8 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 	}
 }
 
-// "save" only replaces files that Recognize accepts, so a damaged lot must still be recognized by how it starts.
+// "save" replaces only files that Recognize accepts, so Recognize must accept a damaged lot as long as its "format"
+// field is intact.
 func TestBeginningOfSavedLot(t *testing.T) {
 	for text, want := range map[string]bool{
 		exampleLot: true, exampleLot[:30]: true, `{"a":[1,{}],"format":"parking lot","version":9`: true, `{"format":"parking lot"`: true,

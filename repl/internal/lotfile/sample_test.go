@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Read and Sample must tolerate a missing or malformed version vector ("seen"). Sample is tried with two limits,
-// because it parses only the start of a large file but all of a small one.
+// Read and Sample must tolerate a missing or malformed version vector ("seen"). Sample is called with two limits, so
+// that it stops early once and parses the whole file once.
 func TestVersionVectorIsOptional(t *testing.T) {
 	for name, c := range map[string]struct {
 		field string

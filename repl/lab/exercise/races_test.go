@@ -47,7 +47,7 @@ type fakeSession struct {
 }
 
 func (s fakeSession) Exec(_ context.Context, line repl.CommandLine, opt repl.Options, _, _ io.Writer) error {
-	if line.Name() == "resume" { // runs concurrently with the paused node's command
+	if line.Name() == "resume" { // not recorded, as it would race with the paused node's command
 		return nil
 	}
 	command := s.name + "> " + line.Text
@@ -76,7 +76,8 @@ const (
 	pauseListed = `{"faults":[{"what":"pause gary","links":[]}]}`
 )
 
-// The grader must accept a correct solution even if the resumed node handles its queued pushes before it answers "read".
+// In lesson 1, gary must still list a vehicle that has left. A solution that pauses gary must pass even if gary, once
+// resumed, applies the queued exit before answering "read".
 func TestStaleReadAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -96,7 +97,8 @@ func TestStaleReadAtPausedNode(t *testing.T) {
 	}
 }
 
-// The grader must reject a wrong solution even if the resumed node answers "read" before it handles its queued pushes.
+// In lesson 9, an entry must be lost. A solution that only delays it by pausing gary must fail even if gary, once
+// resumed, answers its first command before applying the queued entry.
 func TestEntryWaitsAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -119,8 +121,8 @@ func TestEntryWaitsAtPausedNode(t *testing.T) {
 	}
 }
 
-// A correct solution must pass even if the grader is so slow that larry has lost its gates before the second cut is
-// confirmed.
+// In lesson 6, larry must lose its gates because of two cuts. A solution must pass even if the takeover happens before
+// the grader can query larry after the second cut.
 func TestTakeoverRightAfterCut(t *testing.T) {
 	const firstCut, secondCut = "gary> link larry>gary cut", "gary> link larry>harry cut"
 	f := new(fakeNodes)

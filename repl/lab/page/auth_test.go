@@ -36,7 +36,8 @@ func port(t *testing.T, p *testPage) string {
 	return u.Port()
 }
 
-// Opening the printed URL must set the cookie and redirect to a URL without the key, even via a link on another site.
+// Opening the login URL must store its key in a browser cookie and redirect to a URL without the key, even if the link
+// was on another site.
 func TestAddressBecomesCookie(t *testing.T) {
 	p := newTestPage(t, nil)
 	path := strings.TrimPrefix(p.Address(), p.http.URL)
@@ -54,7 +55,7 @@ func TestAddressBecomesCookie(t *testing.T) {
 	}
 }
 
-// Cookies aren't scoped by port, so nodes on one host need different cookie names.
+// Browser cookies aren't scoped by port, so nodes on one host need different cookie names.
 func TestNodesOfOneHostHaveDifferentCookies(t *testing.T) {
 	larry, gary := newTestPage(t, nil), newTestPage(t, nil)
 	cookieOf := func(p *testPage) (name string) {

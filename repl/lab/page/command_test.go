@@ -43,7 +43,7 @@ func TestCommand(t *testing.T) {
 		if err := json.Unmarshal([]byte(r.body), &got); err != nil {
 			t.Errorf("%.50s: %v in %s", c.body, err, r.body)
 		}
-		if c.want.Answer == "" { // accept any text
+		if c.want.Answer == "" { // the case doesn't specify a text, so accept any
 			c.want.Answer = got.Answer
 		}
 		if r.status != c.status || got != c.want || got.Answer == "" {

@@ -15,13 +15,12 @@ import (
 	"parking/node/lab/watch"
 )
 
-// typed returns the events for a command typed at larry.
 func typed(line string) []*watch.Event {
 	ok := true
 	return []*watch.Event{{Kind: watch.KindCommand, At: watch.Millis(time.Now().UnixMilli()), Node: "larry", Line: line, OK: &ok}}
 }
 
-// await reads server-sent events until one contains text, and returns its ID.
+// await reads server-sent events until one contains text, and returns that event's ID.
 func await(t *testing.T, stream *bufio.Scanner, text string) (id string) {
 	t.Helper()
 	for stream.Scan() {
@@ -42,7 +41,7 @@ func TestStreamLasts(t *testing.T) {
 	withTimeLimit(t, limit, func(t *testing.T, p *testPage) {
 		stream := p.stream("")
 		id := await(t, stream, "snapshot")
-		for begin := time.Now(); time.Since(begin) < 4*limit; { // the hub delays each event by 150 ms
+		for begin := time.Now(); time.Since(begin) < 4*limit; { // each pass takes 150 ms, the hub's reorderWindow
 			p.fake.events <- typed("first")
 			id = await(t, stream, "first")
 		}
@@ -62,12 +61,12 @@ func TestHeartbeats(t *testing.T) {
 	withTimeLimit(t, time.Minute, func(t *testing.T, p *testPage) {
 		stream := p.stream("")
 		for range 3 {
-			await(t, stream, `{"kind":"heartbeat","at":9466848`) // virtual time starts in 2000
+			await(t, stream, `{"kind":"heartbeat","at":9466848`) // Unix ms on 2000-01-01, when virtual time starts
 		}
 	})
 }
 
-// StartSession must close the previous session's streams, and turn away pages that still show it.
+// StartSession must close the previous session's event streams, and refuse requests to reopen them.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -112,7 +111,7 @@ func TestPlatesStayText(t *testing.T) {
 	}
 }
 
-// The server must serve maxStreams pages concurrently, and tell the next one why it's refused.
+// The server must stream to maxStreams pages concurrently, and refuse one more with an explanation.
 func TestManyPages(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
@@ -132,7 +131,6 @@ func TestManyPages(t *testing.T) {
 	}
 }
 
-// Closing a page must free its stream slot.
 func TestClosedPagesMakeRoom(t *testing.T) {
 	p := newTestPage(t, nil)
 	for round := range 3 {

@@ -20,7 +20,7 @@ import (
 // patience bounds each wait. It's generous because the machine may be busy.
 const patience = 30 * time.Second
 
-// fakeCluster has a single node, larry, which emits whatever the test sends on events.
+// fakeCluster has a single node, larry, which emits whatever the test sends on the events channel.
 type fakeCluster struct {
 	hub    *watch.Hub
 	events chan []*watch.Event

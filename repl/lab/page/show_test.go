@@ -6,7 +6,6 @@ import (
 	"testing"
 )
 
-// A presenter records calls to Next and SkipTo.
 type presenter struct {
 	*fakeCluster
 	asked []string
