@@ -9,7 +9,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// On CIFS and FUSE, any system call may fail with EINTR and must be retried. Here every first attempt does.
+// On CIFS and FUSE, any system call may fail with EINTR and must be retried. The injected fault ("1+2") interrupts
+// every other call.
 func TestInterruptedCalls(t *testing.T) {
 	larry := id("larry")
 	lock := filepath.Base(pathsOf("", larry.fileStem()).lock)

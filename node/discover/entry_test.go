@@ -36,7 +36,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add("", []byte(`{}`))
 	f.Add("", []byte(`[`))
 	f.Fuzz(func(t *testing.T, stem string, data []byte) {
-		// decodeEntry rejects data that doesn't match the stem, so derive the stem from the data.
+		// decodeEntry rejects an entry whose ID doesn't match its file name, so derive the name from the fuzzed data.
 		var claimed ID
 		if json.Unmarshal(data, &claimed) == nil && strings.HasPrefix(claimed.fileStem(), stem) {
 			stem = claimed.fileStem()

@@ -10,11 +10,11 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// A full disk must leave a node's existing entry intact.
+// Rewriting a node's JSON file on a full disk must leave the old contents intact.
 func TestEntryOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "larry.json", func(path string) error {
 		if err := ReplaceFile(path, path+".tmp", []byte("{}")); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // real callers add the directory to the error
+			return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path, which real callers add
 		}
 		return nil
 	}, fulldisk.Close, fulldisk.Rename)

@@ -19,7 +19,8 @@ func TestListKeepsLatestPorts(t *testing.T) {
 	const extra = 20
 	node := func(i int) paths { return pathsOf(dir, id(fmt.Sprintf("node-%d", i)).fileStem()) }
 	now := time.Now()
-	for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(maxPorts + extra) { // higher numbers died more recently
+	// Create the files in random order. The higher a node's number, the more recently it died.
+	for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(maxPorts + extra) {
 		p := node(i)
 		died := now.Add(time.Duration(i-maxPorts-extra) * time.Second)
 		if err := os.WriteFile(p.port, []byte("7946\n"), 0o600); err != nil {
@@ -39,7 +40,7 @@ func TestListKeepsLatestPorts(t *testing.T) {
 	}
 }
 
-// An entry must keep only the latest maxRetired retired cookies.
+// A node must publish only its last maxRetired retired cookies.
 func TestEntryHasLatestRetiredCookies(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
@@ -74,7 +75,7 @@ func TestPortOfKilledProcess(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.mu.Lock()
-		unlock(c.lock) // as the kernel does when the process is killed
+		unlock(c.lock) // simulate a kill: drop the lock, but leave the files
 		c.lock = nil
 		c.mu.Unlock()
 	}

@@ -43,7 +43,7 @@ func TestKilledNodeReturns(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	for range 3 {
 		larry := start(t, nil, "node", dir, "larry")
-		if got := larry.readLine(t); got != "published" { // listening fails if the stale socket is still there
+		if got := larry.readLine(t); got != "published" { // fails if the previous process's socket is still there
 			t.Fatal(got)
 		}
 		larry.kill()
@@ -70,7 +70,7 @@ func TestNodeKilledBeforePublish(t *testing.T) {
 		t.Errorf("files while it starts: %q, want its lock", got)
 	}
 	larry.kill()
-	// A node may be killed before it writes its PID.
+	// An empty lock file is what a node leaves if it is killed before writing its PID.
 	if err := os.WriteFile(pathsOf(dir, id("moe").fileStem()).lock, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +96,7 @@ func TestLiveNodesStayListed(t *testing.T) {
 	var done atomic.Bool
 	go func() {
 		defer done.Store(true)
-		for _, p := range storm { // kill each process at an arbitrary point in its loop
+		for _, p := range storm { // kill each process once it has completed a loop
 			if line, err := p.out.ReadString('\n'); line != "once more\n" {
 				t.Errorf("storm process: %q, %v", line, err)
 			}
@@ -139,8 +139,8 @@ func TestLiveNodesStayListed(t *testing.T) {
 	}
 }
 
-// List briefly takes a dead node's lock. Reserving that name concurrently must still succeed, and List must not remove
-// the new owner's files.
+// List briefly takes a dead node's lock. A new process that reserves the same name at that moment must still succeed,
+// and List must not remove that process's files.
 func TestClaimDuringList(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	var done atomic.Bool
@@ -309,7 +309,7 @@ func TestListLeavesForeignFilesAlone(t *testing.T) {
 	}
 }
 
-// A node must replace malformed files at its own paths, without following symlinks there.
+// If a node finds malformed files or symlinks where its own files belong, it must replace them without following the links.
 func TestClaimReplacesMalformedFiles(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	p := pathsOf(dir, id("larry").fileStem())

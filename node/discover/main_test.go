@@ -122,7 +122,6 @@ func (p process) kill() {
 	p.Wait()
 }
 
-// reserve reserves a name until the test ends.
 func reserve(t testing.TB, dir string, id ID) *Reservation {
 	t.Helper()
 	c, err := ReserveName(dir, id)
@@ -133,7 +132,6 @@ func reserve(t testing.TB, dir string, id ID) *Reservation {
 	return c
 }
 
-// publish is like reserve, but also publishes addr.
 func publish(t testing.TB, dir string, id ID, addr string) *Reservation {
 	t.Helper()
 	c := reserve(t, dir, id)
@@ -143,7 +141,6 @@ func publish(t testing.TB, dir string, id ID, addr string) *Reservation {
 	return c
 }
 
-// listedNames returns the names from List, separated by spaces.
 func listedNames(t testing.TB, dir string) string {
 	t.Helper()
 	entries, err := List(dir)
@@ -157,7 +154,6 @@ func listedNames(t testing.TB, dir string) string {
 	return strings.Join(names, " ")
 }
 
-// fileExtensions returns the extensions of the files in dir, separated by spaces.
 func fileExtensions(t testing.TB, dir string) string {
 	t.Helper()
 	found, err := os.ReadDir(dir)

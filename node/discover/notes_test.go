@@ -42,7 +42,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// A note about a process that has no entry must be kept for as long as its PID is in use.
+// Even if List doesn't know a process, a note about it must be kept for as long as its PID is in use.
 func TestNoteOfUnlistedProcess(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	const exists, exited = "0000000000000001-pause", "0000000000000002-pause"

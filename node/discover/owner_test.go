@@ -74,7 +74,8 @@ func TestSubdirectoryOfAnotherUser(t *testing.T) {
 			t.Errorf("ReserveName when %s is another user's symlink: got %v, want an error containing %q", name, err, want)
 		}
 
-		// A real directory, as that user's own nodes would create, is allowed but counts as exposed.
+		// Another user's nodes would create a real directory, not a symlink. That must be accepted, but reported by
+		// IsExposed.
 		if err := errors.Join(os.Remove(filepath.Join(dir, name)), os.Mkdir(filepath.Join(dir, name), 0o700)); err != nil {
 			t.Fatal(err)
 		}

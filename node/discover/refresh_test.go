@@ -55,7 +55,7 @@ func TestRefreshRestoresFiles(t *testing.T) {
 	}
 }
 
-// If another process has taken the name in the meantime, Refresh must leave its files alone.
+// If a node's files were removed and another process has taken its name, Refresh must leave that process's files alone.
 func TestRefreshOfTakenName(t *testing.T) {
 	dir := filepath.Join(testkit.ShortDir(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")

@@ -70,7 +70,8 @@ func TestCookieChangesAgainAndAgain(t *testing.T) {
 	}
 }
 
-// A failed cookie change must keep the old entry and leave the name free under the new cookie, so that a retry can succeed.
+// A failed cookie change must leave the node listed under the old cookie. The name must stay free under the new one, so
+// that a retry can succeed.
 func TestFailedChangeOfCookie(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
@@ -80,7 +81,7 @@ func TestFailedChangeOfCookie(t *testing.T) {
 	}
 	defer listener.Close()
 	next := changedID(1)
-	obstacle := pathsOf(dir, next.fileStem()).socket // a directory here blocks the socket's move
+	obstacle := pathsOf(dir, next.fileStem()).socket // a directory here keeps ChangeCookie from moving the socket
 	for range 2 {
 		if err := os.MkdirAll(filepath.Join(obstacle, "x"), 0o700); err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 )
 
 func TestClaim(t *testing.T) {
-	dir := filepath.Join(testkit.ShortDir(t), "run") // ReserveName creates it
+	dir := filepath.Join(testkit.ShortDir(t), "run") // doesn't exist until ReserveName creates it
 	if got, err := List(dir); err != nil || len(got) != 0 {
 		t.Fatalf("List of no directory: %v, %v", got, err)
 	}
@@ -89,7 +89,7 @@ func TestNameTaken(t *testing.T) {
 	}
 	refused("larry is already running at 127.0.0.1:7946 (process " + strconv.Itoa(os.Getpid()) + ")")
 
-	// Names are unique only within a cluster and cookie.
+	// The same name may be reused in another cluster, or with another cookie.
 	publish(t, dir, ID{"larry", "garage", home}, "127.0.0.1:2")
 	publish(t, dir, ID{"larry", "parking", "ffffffffffffffff"}, "127.0.0.1:3")
 	if got := listedNames(t, dir); got != "larry larry larry" {
@@ -148,7 +148,7 @@ func TestTwentyProcessesClaimOneName(t *testing.T) {
 		all = append(all, start(t, gate, "node", dir, "larry"))
 	}
 	gate.Close()
-	open.Close() // release all the processes together
+	open.Close() // EOF lets all the processes start at the same moment
 	results := make(map[string]int)
 	for _, p := range all {
 		results[p.readLine(t)]++

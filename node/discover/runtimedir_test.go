@@ -59,7 +59,7 @@ func TestUnusableRuntimeDir(t *testing.T) {
 	}
 	for _, dir := range unusable {
 		_, err := RuntimeDir(dir, "")
-		if err == nil { // RuntimeDir accepts a missing directory; creating it must then fail
+		if err == nil { // RuntimeDir accepts a missing directory, but ReserveName must fail to create it
 			_, err = ReserveName(dir, id("larry"))
 		}
 		if !errors.Is(err, ErrRuntimeDir) || !strings.Contains(err.Error(), "PARKING_RUNTIME_DIR") || strings.Contains(err.Error(), "\n") {

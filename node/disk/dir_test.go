@@ -30,7 +30,6 @@ func openDir(t *testing.T, path string) (*Dir, *Journal) {
 	return dir, j
 }
 
-// wantLine fails the test unless err is a single line containing every part.
 func wantLine(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
@@ -83,7 +82,7 @@ func TestBadDirectories(t *testing.T) {
 	}
 }
 
-// Open must drop a torn last record and report it only once. New records must take its place.
+// Open must drop a partly written last record, and report it on the first restart only. New records must take its place.
 func TestTornWrite(t *testing.T) {
 	dir, j := openDir(t, t.TempDir())
 	fill(t, j, 1, 2)
@@ -102,8 +101,8 @@ func TestTornWrite(t *testing.T) {
 	}
 }
 
-// Open must report a segment that may have lost records. With RefusesShort, it must refuse one that no crash could have
-// produced.
+// Open must set ShortFile if a truncated segment may have lost records. With RefusesShort, Open must fail instead if no
+// crash could explain the truncation.
 func TestShortSegment(t *testing.T) {
 	const refused, reported, opened, block = "refused", "reported", "opened", mapped.GrowthSize
 	for name, c := range map[string]struct {
@@ -166,8 +165,8 @@ func TestTwoUsersOfOneDirectory(t *testing.T) {
 	openDir(t, dir.path)
 }
 
-// Either lock alone must keep a second process out. A node on another machine holds only the file lock, and an earlier
-// release takes only the directory lock.
+// OpenDir locks both the directory and a lock file, and either lock alone must keep a second process out. Over NFS,
+// other machines see only the file lock. Earlier releases take only the directory lock.
 func TestEachLockExcludes(t *testing.T) {
 	for _, name := range []string{lockFile, "."} {
 		dir, _ := openDir(t, t.TempDir())
@@ -188,8 +187,8 @@ func TestEachLockExcludes(t *testing.T) {
 	}
 }
 
-// An earlier release's directory has no lock file until its first write. A refused Open must therefore leave it
-// untouched, and if two machines open it concurrently, only one may write.
+// A directory from an earlier release has no lock file. The file must not be created until the first write, so that a
+// failed Open changes nothing. If another machine creates it in the meantime, that write must fail.
 func TestDirectoryWithoutLockFile(t *testing.T) {
 	dir, j := openDir(t, t.TempDir())
 	fill(t, j, 1, 1)
@@ -261,7 +260,7 @@ func TestFullDisk(t *testing.T) {
 					_ = j.Append(numberRecord('+', 4))
 				}
 				if wantLine(t, j.Close(), dir.path, "no space left on device; free some space"); failing == "sync" {
-					return // the injected sync failure can't be undone
+					return // skip recovery, since the injected sync failure can't be undone
 				}
 				d.Free()
 				if _, got := mustOpen(t, dir); got != count {

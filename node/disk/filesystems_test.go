@@ -10,7 +10,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// On CIFS and FUSE, any system call may fail with EINTR and must be retried. Here every first attempt does.
+// On CIFS and FUSE, any system call may fail with EINTR and must be retried. The injected fault ("1+2") interrupts
+// every other call.
 func TestInterruptedCalls(t *testing.T) {
 	fault := fulldisk.Fault{
 		Calls: []string{"openat", "flock", "mmap", "pwrite64", "fsync", "fdatasync", "faccessat"},
@@ -42,8 +43,8 @@ func TestFailedSyncIsNotRepeated(t *testing.T) {
 	})
 }
 
-// On a copy-on-write file system, zero-filling a segment reserves no space. The journal must still report that the disk
-// is full.
+// On a copy-on-write file system, preallocating a segment with zeros reserves no space, so any append can hit a full
+// disk. The journal must report that clearly.
 func TestFullBtrfs(t *testing.T) {
 	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) {
 		dir, j := openDir(t, filepath.Join(d.Dir, "larry"))
@@ -58,8 +59,8 @@ func TestFullBtrfs(t *testing.T) {
 	})
 }
 
-// File systems refuse shared mappings with various errnos. The advice must blame the file system for those, but not for
-// other mmap errors.
+// File systems that don't support shared mappings fail mmap with various errnos. For those, the error must suggest
+// another file system. Other errnos must get their own advice.
 func TestMappingFails(t *testing.T) {
 	refused := []string{"its file system refuses shared memory mappings", "; give --data a directory on another file system"}
 	for errno, want := range map[string][]string{

@@ -72,8 +72,8 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
-// runUntilCrash opens a journal, which must hold a count of at least wanted, and uses it until a crash at a random
-// sync. It returns the disk after the crash and the next process's minimum count.
+// runUntilCrash opens the journal, checks that its counter is at least wanted, and uses it until a crash at a random
+// sync. It returns the disk after the crash, and the lowest count that the next process may recover.
 func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Memory, nextWanted int) {
 	var mu sync.Mutex // guards variables shared with the snapshot goroutine
 	syncs, kind, cut := 1+r.IntN(25), r.IntN(3), rand.New(rand.NewPCG(r.Uint64(), 0))
@@ -102,7 +102,7 @@ func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Me
 		t.Fatalf("the count is %d, want at least %d: %v", count, wanted, err)
 	}
 	isSynced := true // Open syncs the records it recovers
-	// goOn updates appended and safe, and reports whether the crash is still to come.
+	// goOn records the latest appended and synced counts, and returns false once the crash has happened.
 	goOn := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
@@ -150,7 +150,6 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	}
 }
 
-// files returns every file's contents, by name.
 func files(fs FS) map[string]string {
 	all := make(map[string]string)
 	names, _ := fs.Names()
@@ -188,8 +187,8 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// Compaction must keep the files small, but NeedsSnapshot must not ask for it while the journal is smaller than a
-// snapshot of the lot would be.
+// Compaction must keep the files small. However, NeedsSnapshot must return false while a snapshot of the lot would be
+// larger than the journal.
 func TestCompaction(t *testing.T) {
 	fs := new(Memory)
 	j, _ := mustOpen(t, fs)

@@ -12,7 +12,7 @@ func TestHangingSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
 		j, _ := mustOpen(t, fs)
-		j.OnStall = func(time.Duration) { time.Sleep(time.Hour) } // stalls the timeout's clock, like a suspended process
+		j.OnStall = func(time.Duration) { time.Sleep(time.Hour) } // blocks the loop that counts towards Timeout, as a suspension would
 		fs.BeforeSync = func() error { time.Sleep(time.Hour + 10*time.Second); return nil }
 		fill(t, j, 1, 1)
 		j.OnStall = nil
@@ -25,7 +25,8 @@ func TestHangingSync(t *testing.T) {
 	})
 }
 
-// Append must not block on the syncs that Compact makes to start a new segment, and its record must reach that segment.
+// Compact syncs the disk before it starts a new segment. A concurrent Append must not block on that, and its record
+// must be written once the segment is ready.
 func TestAppendDuringCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
@@ -54,13 +55,13 @@ func (f frozenFile) writeDirectly(b []byte, offset int64) (int, error) {
 	return f.WriteAt(b, offset)
 }
 
-// With AwaitsWrites, a hung write must warn and time out like a hung sync. If it completes later, it must store its own
-// record, not a later one.
+// With AwaitsWrites, a hung write must call OnStall and time out, like a hung sync. If the write completes later, it
+// must store the original record, even though another Append has been called since.
 func TestHangingWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
 		j, _ := mustOpen(t, fs)
-		fill(t, j, 1, 18) // records 19 and 20 are small enough to reuse the buffer
+		fill(t, j, 1, 18) // the next two records are small enough to share Append's buffer
 		var warned time.Duration
 		j.AwaitsWrites, j.file, j.OnStall = true, frozenFile{j.file}, func(d time.Duration) { warned = d }
 		began := time.Now()

@@ -60,7 +60,7 @@ func TestConcurrentEmit(t *testing.T) {
 func TestChangesWakeWaiters(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	check := func(name string, emit func(), wantSite bool) {
-		for range 2 { // the signals must rearm
+		for range 2 { // each signal must fire again for a second event
 			changed, site := bus.Changed.Next(), bus.SiteChanged.Next()
 			emit()
 			for i, c := range []struct {

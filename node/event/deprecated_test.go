@@ -9,7 +9,8 @@ func received[E any](topic *Topic[E], emitted E) (got E) {
 	return got
 }
 
-// Programs written for release 1d11378 read Lane and Served. No emitter sets them, so the bus must fill them in.
+// Programs written for release 1d11378 read the deprecated fields Lane and Served. Emitters set only Way, so the bus
+// must derive both from it.
 func TestLaneAndServed(t *testing.T) {
 	var bus Bus
 	for _, way := range []Way{Gossip, Fanout, Pull, State, Log, Answer} {
@@ -38,8 +39,8 @@ func TestEmitDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// Depending on the release they were written for, programs use either the Bus's fields or On. Both must lead to the
-// same topic.
+// Depending on the release it was written for, a program gets a topic from a Bus field or by calling On. Both must give
+// the same topic.
 func TestOnFindsFields(t *testing.T) {
 	if bus := new(Bus); On[Fault](bus) != &bus.Fault || On[Typed](bus) != &bus.Typed {
 		t.Error("On has made a second topic")

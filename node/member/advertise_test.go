@@ -16,7 +16,7 @@ func TestAdvertisedAddr(t *testing.T) {
 		name       string
 		interfaces string // NAME=ADDRESS; prefix "-" marks an interface with no carrier, "~" a tunnel
 		source     string // source address of the default route
-		want       string // a trailing "?" marks a guess
+		want       string // ends in "?" if ChooseAddr must report that it guessed
 	}{
 		{"wireless network", "lo=127.0.0.1/8 wlan0=192.168.1.5/24", "192.168.1.5", "192.168.1.5"},
 		{"containers", "lo=127.0.0.1/8 docker0=172.17.0.1/16 br-1a2b=172.18.0.1/16 eth0=10.0.0.5/24", "10.0.0.5", "10.0.0.5"},

@@ -53,8 +53,8 @@ func TestKeysChangeAgainAndAgain(t *testing.T) {
 	})
 }
 
-// An event of MaxEvent bytes must arrive intact, and a larger one must be refused. Death reports must arrive on their
-// own channel, even at the sender.
+// An event of MaxEvent bytes must arrive intact, and a larger one must be refused. Death reports must arrive on Deaths
+// rather than Events, even at the sender.
 func TestLargestEvent(t *testing.T) {
 	inPair(t, make([]byte, 32), func(agents []*member.Agent) {
 		largest := bytes.Repeat([]byte("x"), member.MaxEvent)
@@ -151,7 +151,6 @@ func received(a *member.Agent) string {
 	return all.String()
 }
 
-// inPair runs f in virtual time with a cluster of two agents.
 func inPair(t *testing.T, key []byte, f func([]*member.Agent)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -190,7 +189,8 @@ func startAgent(t *testing.T, cfg member.Config) *member.Agent {
 	return a
 }
 
-// A joining node receives recent events in Serf's push/pull state. Their route must name the node that sent it.
+// A joining node receives recent events in a push/pull. For such an event, Route must report the push/pull's sender and
+// zero hops.
 func TestRouteOfEventInState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	baselineEventSize = 30                    // in bytes; about the size of one entry
-	baselinePeriod    = 10 * time.Millisecond // between events
+	baselineEventSize = 30                    // in bytes; about the size of one change to the lot
+	baselinePeriod    = 10 * time.Millisecond // time between events
 	baselineWarmUp    = time.Second
 	baselineDrain     = 3 * time.Second // how long the last event gets to reach all nodes
 )
@@ -49,7 +49,7 @@ const (
 // delay and loss of a real network. It also leaves out everything above the agent: the replica, the history, and the pulls
 // that repair what gossip misses. parking bench measures whole nodes in separate processes.
 func BenchmarkBaseline(b *testing.B) {
-	// The best interval is the one with the lowest p50 on two cores. It may differ on other hardware.
+	// bestInterval is the gossip interval that gave Serf its lowest p50 on two cores. It may differ on other hardware.
 	for _, c := range []struct {
 		nodes        int
 		bestInterval time.Duration
@@ -71,7 +71,7 @@ func measureBaseline(b *testing.B, size int, start baselineStarter) {
 	for i := range nodes {
 		nodes[i] = start(b, fmt.Sprint("node-", i), func(payload []byte) { seen.receive(i, payload) })
 	}
-	for range 2 { // the second round gives each node the full member list, without waiting for gossip
+	for range 2 { // joining again gives each node the full member list, without waiting for gossip
 		for _, n := range nodes[1:] {
 			if err := n.join(nodes[0].addr); err != nil {
 				b.Fatal(err)
@@ -84,7 +84,7 @@ func measureBaseline(b *testing.B, size int, start baselineStarter) {
 
 	begin, sent := time.Now(), 0
 	sendNext := func() {
-		// If the sender has fallen behind, its delay is part of the latency. The overshoot of a sleep is not.
+		// If the sender is behind schedule, count that delay as latency. Don't count the time by which Sleep overshoots.
 		due := begin.Add(time.Duration(sent) * baselinePeriod)
 		if wait := time.Until(due); wait > 0 {
 			time.Sleep(wait)
@@ -116,7 +116,6 @@ func measureBaseline(b *testing.B, size int, start baselineStarter) {
 	b.ReportMetric(1000*cpu.Seconds()/float64(b.N), "cpu-ms/event")
 }
 
-// cpuTime returns the CPU time that this process has used.
 func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -157,7 +156,6 @@ func (d *deliveries) receive(node int, payload []byte) {
 	}
 }
 
-// countDelivered returns how many of the events in [first, end) have reached all nodes.
 func (d *deliveries) countDelivered(first, end int) (n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -169,7 +167,8 @@ func (d *deliveries) countDelivered(first, end int) (n int) {
 	return n
 }
 
-// sortedLatencies returns how many milliseconds the events in [first, end) took to reach all nodes, or +Inf.
+// sortedLatencies returns how many milliseconds each event in [first, end) took to reach all nodes. An event that
+// missed a node counts as +Inf.
 func (d *deliveries) sortedLatencies(first, end int) (ms []float64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -268,7 +267,8 @@ func serfStarter(interval time.Duration) baselineStarter {
 				_, err := s.Join([]string{addr}, true)
 				return err
 			},
-			// Queued join messages go before events, and at the default interval they would outlast the warm-up.
+			// Wait for Serf's queue of join messages to drain. They are sent before events, and at the default interval
+			// they would outlast the warm-up.
 			hasJoined: func(size int) bool { return s.NumNodes() == size && s.Stats()["intent_queue"] == "0" },
 			broadcast: func(payload []byte) error { return s.UserEvent("d", payload, false) },
 		}

@@ -12,7 +12,7 @@ import (
 	"parking/node/member"
 )
 
-// A crowd is a cluster of agents that counts the copies of each event.
+// A crowd is a cluster of agents that counts how many copies of each event they receive.
 type crowd struct {
 	t      *testing.T
 	agents []*member.Agent
@@ -48,7 +48,7 @@ func newCrowd(t *testing.T, network *simnet.Network, size int) *crowd {
 	return c
 }
 
-// broadcast sends count events in all, gap apart, with the agents taking turns. It returns the last payload.
+// broadcast has the agents take turns sending count events, sleeping for gap before each. It returns the last payload.
 func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	for range count {
 		time.Sleep(gap)
@@ -61,8 +61,8 @@ func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	return payload
 }
 
-// Events must be sent directly, rather than gossiped, only in a cluster that is both large and busy. A direct event
-// must reach every member in one hop, and gossip rounds must add two copies per member.
+// Only in a large, busy cluster may an event be sent directly to each member instead of being gossiped. It must then
+// reach everyone in one hop, and each member must relay it twice in gossip rounds.
 func TestDirectEvents(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -96,7 +96,7 @@ func TestDirectEvents(t *testing.T) {
 				}
 				crowd.mu.Lock()
 				defer crowd.mu.Unlock()
-				if got, want := crowd.copies[payload], c.copies*reached/c.size; got != want { // gossip may miss a member
+				if got, want := crowd.copies[payload], c.copies*reached/c.size; got != want { // scaled, since gossip may miss a member
 					t.Errorf("%d copies have arrived, want %d", got, want)
 				}
 			})
@@ -104,8 +104,8 @@ func TestDirectEvents(t *testing.T) {
 	}
 }
 
-// An occasional writer must use plain gossip even in a busy cluster, since no later event would reveal that a direct
-// one was lost.
+// A node that rarely writes must gossip its events even in a busy cluster. If it sent one directly and the packet was
+// lost, no later event would reveal the gap.
 func TestOccasionalWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 10)
@@ -135,13 +135,13 @@ func TestAuthorSendsTwice(t *testing.T) {
 		time.Sleep(member.BurstInterval + 2*hop)
 		crowd.mu.Lock()
 		defer crowd.mu.Unlock()
-		if got := crowd.copies[payload]; got < 3 { // two from the author and one relayed back
+		if got := crowd.copies[payload]; got < 3 { // two from the sender and one relayed back
 			t.Errorf("%d copies have arrived after two bursts, want 3", got)
 		}
 	})
 }
 
-// A death report must not be held up by direct events that are queued for the next gossip round.
+// In a busy cluster, many events are queued for the next gossip round. A death report must not wait behind them.
 func TestDeathInBusyCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 10)
@@ -160,8 +160,8 @@ func TestDeathInBusyCluster(t *testing.T) {
 	})
 }
 
-// An agent's own event must go out without waiting for a gossip round, even though Serf's queue puts join and leave
-// intents first.
+// An agent must send its own event without waiting for a gossip round, even if Serf has queued a join message, which
+// takes priority.
 func TestEventBehindIntents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -179,7 +179,7 @@ func TestEventBehindIntents(t *testing.T) {
 		if err := agents[1].Join("10.0.0.1:7000"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * member.BurstInterval) // the join intent has three transmissions left
+		time.Sleep(2 * member.BurstInterval) // the join message is still queued, with three sends left
 		if err := agents[1].Broadcast([]byte("news")); err != nil {
 			t.Fatal(err)
 		}

@@ -40,8 +40,8 @@ func (s sizeRecorder) record(b []byte) {
 	}
 }
 
-// With the LAN profile, the largest event must reach every node and every packet must fit in one frame, even with the
-// longest node and cluster names.
+// With the LAN profile, the largest event must reach every node and every packet must fit in one Ethernet frame, even
+// with the longest node and cluster names.
 func TestLargestEventFitsLANPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const nodes = 5
@@ -84,7 +84,8 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 				t.Errorf("node %d has not received the event", i)
 			}
 		}
-		// Gossip rounds skip any event that doesn't fit in a packet.
+		// Delivery alone isn't enough. The initial burst ignores the packet limit, but gossip rounds would skip an
+		// event that exceeds it.
 		if got := largest.Load(); got > member.LANPacket-member.ChecksumSize {
 			t.Errorf("the packet with the event has %d bytes", got)
 		}
@@ -99,8 +100,8 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 	})
 }
 
-// A packet's message count is a single byte, so a probe must never carry more than 255 messages, however long the
-// queue. The receiver couldn't decode it and wouldn't ack.
+// A packet's message count is a single byte, so a probe must never piggyback more than 255 messages, however many are
+// queued. Otherwise the receiver couldn't decode the probe, and wouldn't ack it.
 func TestMaximumMessagesPerPacket(t *testing.T) {
 	for _, profile := range []member.Profile{member.Laptop, member.LAN} {
 		t.Run(string(profile), func(t *testing.T) {

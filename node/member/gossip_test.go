@@ -28,10 +28,9 @@ type group struct {
 	begin time.Time
 
 	mu       sync.Mutex
-	received map[string][]message // by member name; "self" is the gossiper
+	received map[string][]message // by recipient; "self" is the gossiper
 }
 
-// A message records what a member received, and when.
 type message struct {
 	after time.Duration // since the gossiper started
 	text  string
@@ -89,7 +88,6 @@ func inGroup(t *testing.T, others, maxTransmits int, f func(*group)) {
 	})
 }
 
-// recorder is a memberlist delegate that records incoming messages.
 type recorder struct {
 	*group
 	name string
@@ -116,7 +114,7 @@ func (s queueDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return s.queue.GetBroadcasts(overhead, limit)
 }
 
-// NotifyMsg imitates a slow Serf: it delivers the message, yields to other goroutines, and only then queues it.
+// NotifyMsg imitates a slow Serf: it wakes the gossiper, yields to other goroutines, and only then queues the message.
 func (s queueDelegate) NotifyMsg(m []byte) {
 	s.SendSoon(m)
 	for range 1000 {
@@ -148,8 +146,8 @@ func (g *group) await(d time.Duration) map[string][]message {
 	return received
 }
 
-// A new message must go once to each of up to Fanout peers, and never to the sender. These sends must count towards the
-// retransmit limit, leaving the rest for memberlist's rounds.
+// The gossiper must send a new message once to each of up to Fanout peers, and never to itself. These sends must count
+// towards the retransmit limit, leaving only the remainder for memberlist's gossip rounds.
 func TestNewMessage(t *testing.T) {
 	for _, c := range []struct{ others, transmits, want int }{
 		{others: 0, transmits: 4, want: 0},
@@ -183,8 +181,8 @@ func TestNewMessage(t *testing.T) {
 	}
 }
 
-// Serf delivers an event before queueing it. However long that takes, the gossiper must send the event as soon as it is
-// queued.
+// Serf delivers an event locally, which wakes the gossiper, before queueing it for relay. However long the gap, the
+// gossiper must send the event as soon as it is queued.
 func TestReportBeforeMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.NotifyMsg([]byte("news"))
@@ -194,7 +192,8 @@ func TestReportBeforeMessage(t *testing.T) {
 	})
 }
 
-// Serf delivers events from a push/pull without queueing them. The resulting empty burst must not delay the next message.
+// An event from a push/pull wakes the gossiper, but Serf doesn't queue it for relay. Finding nothing to send must not
+// delay the gossiper's next message.
 func TestReportWithoutMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.SendSoon([]byte("old"))
@@ -210,7 +209,7 @@ func TestReportWithoutMessage(t *testing.T) {
 func TestRandomMembers(t *testing.T) {
 	inGroup(t, 2*member.Fanout, member.Fanout, func(g *group) {
 		received := make(map[string]bool)
-		for range 20 { // some member misses all 20 in about one run in 80,000
+		for range 20 { // about one run in 80,000 fails by chance
 			g.send("news")
 			for name := range g.await(time.Second) {
 				received[name] = true
@@ -238,7 +237,8 @@ func TestBurstInterval(t *testing.T) {
 	})
 }
 
-// The gossiper must not relay a direct event, or make the next message wait for BurstInterval because of it.
+// A direct event is one that its author sends to every member. The gossiper must not relay it, or pause for
+// BurstInterval afterwards.
 func TestNoPauseAfterDirectEvent(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.send("\x03\x84\xa2CC\xc3 direct")
@@ -260,7 +260,7 @@ func TestMaximumBurst(t *testing.T) {
 		}
 		received, sent := g.await(time.Minute), 0
 		for name, messages := range received {
-			at := make(map[time.Duration]int) // bytes by arrival time
+			at := make(map[time.Duration]int) // bytes received at each instant
 			for _, m := range messages {
 				at[m.after] += len(m.text)
 			}
@@ -315,8 +315,8 @@ func TestGossiperEnds(t *testing.T) {
 	})
 }
 
-// With the next gossip round an hour away, an event must still reach every member in one hop, or in two if the direct
-// link is cut.
+// With the next gossip round an hour away, an event must still reach every member in one hop, or in two if the member's
+// link to the sender is cut.
 func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -370,8 +370,8 @@ func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 	})
 }
 
-// A late leave intent from a node's previous process marks the live one as leaving. RefuteLeave must restore it to
-// alive, and it must stay that way.
+// A delayed leave message from a node's previous process makes Serf mark the running node as leaving. RefuteLeave must
+// mark it as alive again, and it must stay alive.
 func TestRefuteLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -64,8 +64,8 @@ func TestRouteOfGossipedEvent(t *testing.T) {
 	})
 }
 
-// Earlier releases pass messages to Serf with their route stamps still attached. Serf must ignore them, both in a
-// push/pull and in gossip.
+// Earlier releases don't strip the route stamp (hop count and sender) before passing a message to Serf. Serf must
+// ignore those trailing bytes, both in a push/pull and in gossip.
 func TestPlainSerfIgnoresStamps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, key := simnet.New(1, hop), make([]byte, 32)
@@ -143,8 +143,8 @@ func TestSerfLogsLevels(t *testing.T) {
 	})
 }
 
-// Plain Serf, as used by earlier releases, must deliver direct events however far its clock has advanced, and preserve
-// the coalesce flag that marks them.
+// Earlier releases use plain Serf. It must deliver events that were sent directly rather than gossiped, however far its
+// Lamport clock has advanced, and preserve the coalesce flag that marks them.
 func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -178,8 +178,8 @@ func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 			}
 			return last
 		}
-		// Events are gossiped until the cluster is busy, and a writer that misses one reuses its Lamport time.
-		// Only direct events are sure to advance the clock.
+		// The first batch makes the cluster busy. Until then, events are gossiped, and a writer that misses one reuses
+		// its Lamport time. In the second batch, every event must advance the clock.
 		before := lastDelivered(100)
 		after := lastDelivered(100)
 		if ticks := after.LTime - before.LTime; ticks != 100 {

@@ -63,8 +63,8 @@ func nextStream(t *testing.T, h member.Transport) net.Conn {
 	}
 }
 
-// The transport must deliver packets intact with their sender's address, and drop empty ones. Each must get its own
-// buffer, not much larger than the packet.
+// The transport must deliver packets intact with their sender's address, and drop empty ones. Each packet must get its
+// own buffer, with little spare capacity.
 func TestHostPackets(t *testing.T) {
 	to, addr := listen(t, net.IPv4(127, 0, 0, 1))
 	from, sender := listen(t, net.IPv4(127, 0, 0, 1))
@@ -72,7 +72,7 @@ func TestHostPackets(t *testing.T) {
 	var received []*member.Packet
 	largest := 65507 // the largest UDP payload
 	if runtime.GOOS == "darwin" {
-		largest = 9216 // net.inet.udp.maxdgram
+		largest = 9216 // macOS's default limit, net.inet.udp.maxdgram
 	}
 	for i, size := range []int{1400, 1, min(60000, largest), 9, 1400, largest} {
 		b := bytes.Repeat([]byte{byte('a' + i)}, size)
@@ -212,7 +212,6 @@ func TestHostShutdownWithUnreadData(t *testing.T) {
 	goleak.VerifyNone(t, ignore)
 }
 
-// stacks returns the stack traces that mention function.
 func stacks(function string) (found []string) {
 	all := make([]byte, 1<<20)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {

@@ -38,8 +38,8 @@ func userEventMessage(t *testing.T, name, payload string) []byte {
 	return b.Bytes()
 }
 
-// As an event is relayed along a chain, each node must record who sent it and the hop count, which saturates at 255.
-// Serf must always get the original message, without the route stamp.
+// As an event is relayed along a chain, each node must record the previous node and the hop count, which saturates at
+// 255. Both travel in a stamp appended to the message, which must be stripped before Serf sees it.
 func TestHopsAlongChain(t *testing.T) {
 	first := newRelay("n0")
 	message := userEventMessage(t, lotEvent, "change")
@@ -47,7 +47,7 @@ func TestHopsAlongChain(t *testing.T) {
 	sent := first.GetBroadcasts(0, MaxEvent)
 	for i := 1; i < 300; i++ {
 		next := newRelay(fmt.Sprint("n", i))
-		for range i%3 + 1 { // with up to two duplicates
+		for range i%3 + 1 { // deliver it up to three times
 			next.NotifyMsg(sent[0])
 		}
 		other := append(bytes.Clone(message), 9, 9, 9, 9, 9)
@@ -68,7 +68,7 @@ func TestHopsAlongChain(t *testing.T) {
 	}
 }
 
-// A route stamp may be appended only to lot events, and only if the packet has room.
+// A route stamp may be appended only to changes to the lot, and only if the packet has room.
 func TestStampsFit(t *testing.T) {
 	change, other := userEventMessage(t, lotEvent, "change"), userEventMessage(t, deathEvent, "death")
 	const overhead = 3

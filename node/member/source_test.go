@@ -8,8 +8,8 @@ import (
 	"parking/node/member"
 )
 
-// The source address for any of the host's own addresses must be that same address. Nodes rely on this to recognize
-// others on their host.
+// When the destination is one of this host's own addresses, SourceAddr must return that same address. Nodes rely on
+// this to recognize others on their host.
 func TestSourceOnThisHost(t *testing.T) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -26,7 +26,7 @@ func TestSourceOnThisHost(t *testing.T) {
 	}
 }
 
-// The source address for another host must be a valid one that differs from the destination. 192.0.2.1 is reserved for
+// For a remote destination, SourceAddr must either fail or return a valid, different address. 192.0.2.1 is reserved for
 // documentation, so it can't belong to this host.
 func TestSourceToAnotherHost(t *testing.T) {
 	other := netip.MustParseAddr("192.0.2.1")

@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// startingHost calls atStart whenever memberlist asks for the advertised address. That happens twice during startup:
-// before it listens, and just before it adds the node to its own member list.
+// startingHost calls atStart whenever memberlist asks for the advertised address. During startup, memberlist asks
+// twice: before listening, and just before adding the local node to the member list.
 type startingHost struct {
 	*simnet.Host
 	atStart func()

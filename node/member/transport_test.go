@@ -17,8 +17,8 @@ import (
 	"parking/node/member"
 )
 
-// The mux must route each connection by its first byte, TLS to Accept and everything else to memberlist, without
-// consuming that byte.
+// The mux must peek at each connection's first byte without consuming it. TLS connections must go to Accept, and all
+// others to memberlist.
 func TestMuxRoutesByFirstByte(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := hosts(t)

@@ -24,7 +24,7 @@ import (
 	"parking/node/cookie"
 )
 
-// Handlers for RPCs, lanes and plain HTTP must all see the caller's identity.
+// Every handler must see the caller's identity, whether it serves an RPC, a Lane or plain HTTP.
 func TestHandlersKnowCaller(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		for incarnation := range uint64(3) {
@@ -153,7 +153,7 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// A malformed message or a handler error must close the lane, but only malformed messages may be reported as refusals.
+// The server must close a Lane after a malformed message or a handler error, but report only malformed messages as refusals.
 func TestLanesWithFaults(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		pushed := 0
@@ -209,8 +209,8 @@ func TestLanesWithFaults(t *testing.T) {
 	})
 }
 
-// The server must reject and report callers with an unknown cookie. If it serves the Retired protocol, it must also
-// report callers with a retired cookie, and tell them when and by whom it was replaced.
+// The server must reject and report callers with an unknown cookie. If it has a handler for cookie.Retired, it must
+// also report callers with a retired cookie, and tell them who replaced that cookie and when.
 func TestServerRefusesStrangers(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		ring := func(secret, name string) *cookie.Ring {
@@ -279,8 +279,8 @@ func TestServerRefusesStrangers(t *testing.T) {
 	})
 }
 
-// net/http reports failed handshakes only in its error log. TLS errors there must count as refusals, and other lines
-// must not.
+// net/http reports failed handshakes only in its error log. The server must report the TLS errors in that log as
+// refused connections, and no other lines.
 func TestErrorLog(t *testing.T) {
 	var s testServer
 	l := errorLog{slog.New(slog.DiscardHandler), &s}

@@ -95,7 +95,7 @@ func TestSeeds(t *testing.T) {
 		{"_gossip._tcp.lot.test", "[[::1]:7002]", dnstest.Fail, "A"},
 	} {
 		t.Run(fmt.Sprint(c.name, c.mode, c.of), func(t *testing.T) {
-			t.Parallel() // a silent server takes seconds
+			t.Parallel() // the case with a silent server takes seconds
 			s := dnstest.Start(t)
 			s.Set(records...)
 			s.SetMode(c.mode, c.of)
@@ -137,7 +137,8 @@ func TestSeedsErrors(t *testing.T) {
 	}
 }
 
-// A truncated response must be retried over TCP, and a very large one reduced to a random sample of MaxAddrs addresses.
+// A truncated response must be retried over TCP. If there are more than MaxAddrs addresses, Seeds must return a random
+// sample.
 func TestLargeAnswers(t *testing.T) {
 	t.Parallel()
 	s := dnstest.Start(t)

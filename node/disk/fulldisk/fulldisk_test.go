@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Fill must really fill the disk, and Fail must break only the chosen system call. If this test can run on a machine,
-// so can the other full-disk tests.
+// Fill must really fill the disk, and Fail must break only the chosen system call. This test also shows whether a
+// machine can run the other tests that call Run.
 func TestDisk(t *testing.T) {
 	for _, failing := range []Syscall{"", Sync, Close, Rename} {
 		t.Run("step "+string(failing), func(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"parking/node/event/news"
 )
 
-// A feed for people must carry only the events that interest them. It must omit the local user's own actions, and
-// anything from before the node was ready.
+// A subscription made with Follow(false) is shown to a person, so it must omit routine events, the local user's own
+// actions, and anything from before the node was ready.
 func TestFeedForPeople(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 1}
 	applied := func(way event.Way, c lot.Change) func(*event.Bus) {
@@ -26,7 +26,7 @@ func TestFeedForPeople(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		emit func(*event.Bus)
-		want news.Event // ignoring At; zero if the feed must be empty
+		want news.Event // At is ignored; the zero value means no event
 	}{
 		{"an entry at another node", applied(event.Gossip, entry),
 			news.Event{Kind: news.VehicleCame, Node: "gary", Plate: "A", Gate: 2}},
@@ -90,8 +90,8 @@ func TestFeedForPeople(t *testing.T) {
 	}
 }
 
-// Every change that overfills the lot must be followed by LotOver. A follower that skips the local user's changes must
-// still get it if that user's vehicle entered through a remote gate.
+// Every change that overfills the lot must be followed by LotOver. A subscriber that filters out local changes must
+// still get LotOver when a remote gate admits the local user's vehicle.
 func TestFullLotIsReportedEachTime(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)
@@ -121,8 +121,8 @@ func TestFullLotIsReportedEachTime(t *testing.T) {
 	}
 }
 
-// Gossip can deliver a change before the gate's reply does. The change must count as the user's own while any call for
-// that plate is outstanding.
+// When the local user calls a remote gate, gossip can deliver the resulting change before the gate replies. The feed
+// must mark the change as Own while any call for that plate is outstanding.
 func TestChangeArrivesBeforeAnswer(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	bus.SetReady()

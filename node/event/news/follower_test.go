@@ -7,8 +7,8 @@ import (
 	"parking/node/event"
 )
 
-// A follower must queue a burst of events up to its capacity and count the rest as missed. One created with
-// Follow(false) must skip the local user's changes.
+// A Follower must queue a burst of events up to its capacity, and count the rest as missed. With Follow(false), it must
+// skip the local user's changes.
 func TestFollowerOfABurst(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	bus.SetReady()
@@ -32,8 +32,8 @@ func TestFollowerOfABurst(t *testing.T) {
 	}
 }
 
-// When a burst overflows its queue, a follower must keep the earliest events. The slice that Next returns must stay
-// intact until the next call, even as new events arrive.
+// When its queue overflows, a Follower must keep the earliest events. The slice that Next returns must stay intact
+// until the next call, even as new events arrive.
 func TestFollowerReusesItsQueue(t *testing.T) {
 	feed := NewFeed(event.NewBus(lot.Host{Node: "larry", Incarnation: 1}))
 	people := feed.Follow(false)

@@ -10,11 +10,12 @@ import (
 	"parking/node/event/news"
 )
 
-// Every fault must reach the bus's listeners, but the feed must show only those that are news to the user.
+// Every FaultChanged must reach the bus's listeners. The feed must omit faults that the local user injected, and the
+// healing of a fault that another one replaces.
 func TestFaultsAreAnnounced(t *testing.T) {
 	for name, test := range map[string]struct {
 		news.FaultChanged
-		want news.Event // zero if the feed must be empty
+		want news.Event // the zero value means no event
 	}{
 		"a part of a fault": {
 			news.FaultChanged{Transition: news.Healed, What: "partition gary", Part: "2 links", Reason: "gary left"},

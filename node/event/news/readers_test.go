@@ -82,7 +82,7 @@ func TestWaitingReaderWakesUp(t *testing.T) {
 	})
 }
 
-// A follower that is dropped without Stop must be detached once it is garbage collected, or its queue would leak.
+// A Follower that is abandoned without Stop must be unsubscribed once it is garbage collected, or its queue would leak.
 func TestDroppedReaderGetsNoEvents(t *testing.T) {
 	feed := news.NewFeed(new(event.Bus))
 	feed.Follow(true)
@@ -123,7 +123,7 @@ func BenchmarkPublish(b *testing.B) {
 	}{{"readers=0", 0}, {"readers=1", 1}} {
 		b.Run(readers.name, func(b *testing.B) {
 			feed := news.NewFeed(new(event.Bus))
-			var subs []*news.Follower // kept alive, but never read
+			var subs []*news.Follower // garbage collection would unsubscribe unreferenced Followers
 			for range readers.n {
 				subs = append(subs, feed.Follow(false))
 			}
