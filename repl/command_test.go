@@ -57,6 +57,7 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 	}
 }
 
+// Every command must reject too few or too many arguments, and accept its own example.
 func TestNumberOfArguments(t *testing.T) {
 	for _, c := range commands {
 		if c.minArgs > 0 {

@@ -295,7 +295,7 @@ func TestWatchCommand(t *testing.T) {
 	})
 }
 
-// "set ack" must be handled by the terminal, which then sends the value with each later command.
+// "set ack" must affect only the terminal where it is typed, which sends the value with each later command.
 func TestSetAck(t *testing.T) {
 	s := newTestShell(Options{Format: Table})
 	run := func(line string) error { return s.Exec(t.Context(), line) }

@@ -44,6 +44,7 @@ func TestDecodeReturnsEncodedMutations(t *testing.T) {
 	}
 }
 
+// Mutations must stay small on the wire, whether sent alone or in a batch.
 func TestSizeOfDeltas(t *testing.T) {
 	now := time.Date(2026, 11, 20, 12, 0, 0, 0, time.UTC)
 	d := New(NewReplica("larry", math.MaxUint64), DefaultLog)

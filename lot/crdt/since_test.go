@@ -40,7 +40,7 @@ func TestSinceReturnsMutationsMadeAfterAState(t *testing.T) {
 	}
 }
 
-// Mutations that arrive in a state never enter the log, so Since can't return them as a delta.
+// Mutations received through JoinState bypass the log, so Since must return the full state instead of a delta.
 func TestSinceReturnsAStateIfMutationsCameInAState(t *testing.T) {
 	a := doc(curly)
 	m1 := a.Enter(t0, "A", 1)

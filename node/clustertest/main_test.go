@@ -11,8 +11,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// These tests start thousands of nodes. Two settings save a third of the CPU time: less frequent garbage collection,
-// and the go:debug line above, which disables post-quantum key exchange in TLS.
+// These tests start thousands of nodes. Two settings save a third of the CPU time: less frequent garbage collection
+// (unless GOGC is set), and the go:debug line above, which disables post-quantum key exchange in TLS.
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)

@@ -15,8 +15,8 @@ import (
 )
 
 // A world is the random configuration of one simulation run. Each world enables only some kinds of steps. With all of
-// them enabled, steps would undo each other's faults before the cluster reached an unusual state (Groce et al., "Swarm
-// Testing", 2012).
+// them enabled, steps would undo each other's faults before the cluster reached an unusual state (Groce et al.,
+// "Swarm Testing", 2012).
 type world struct {
 	pace         string
 	ledger       string // "raft", or the CRDT's replication mode: "gossip", "fanout" or "ack"

@@ -150,7 +150,8 @@ func TestLoadInManyProcesses(t *testing.T) {
 	}
 }
 
-// Load must accept another user's file that is group-readable, because that is how containers mount secrets.
+// Load must accept another user's file if it is at most group-readable, because that is how containers mount secrets.
+// Any wider access must be refused.
 func TestLoadFileOfAnotherUser(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cookie")
 	if err := errors.Join(os.WriteFile(path, []byte("limozeen\n"), 0o600), os.Chmod(path, 0o440)); err != nil {

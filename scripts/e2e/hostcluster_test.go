@@ -126,7 +126,7 @@ func (c *hostCluster) running() []string {
 	return slices.DeleteFunc(slices.Clone(hostNames), func(name string) bool { return c.hosts[name].Exited() })
 }
 
-// agree reports whether the running nodes agree on members, state and gate owners.
+// agree reports whether the running nodes list exactly each other as alive, and agree on the state and the gate owners.
 func (c *hostCluster) agree() bool { return agree(c.nodeViews()) }
 
 func (c *hostCluster) equalStates() bool { return equalStates(c.nodeViews()) }

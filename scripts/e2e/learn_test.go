@@ -88,8 +88,8 @@ func wantSolved(t *testing.T, l session.Lesson) {
 	}
 }
 
-// wantSolvedWithoutBug checks l's sample answer without building the planted bug. It uses the judge because "parking
-// demo" wouldn't retry when a resumed node happens to hear from its peers before running its queued command.
+// wantSolvedWithoutBug checks l's sample answer without building the planted bug. It uses the judge because
+// "parking demo" wouldn't retry when a resumed node happens to hear from its peers before running its queued command.
 func wantSolvedWithoutBug(t *testing.T, l session.Lesson) {
 	t.Helper()
 	script, err := parse(sessionFile(t, l.Answer))

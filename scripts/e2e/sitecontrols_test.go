@@ -12,8 +12,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// freePlayControls lists the controls on the free play page. A path holds the CSS selectors to press in order, joined by "
-// then ", with " or " between alternative paths. If a control is hidden, the test presses revealedBy to make it appear.
+// freePlayControls lists the controls on the free play page. A path holds the CSS selectors to press in order, joined by
+// " then ", with " or " between alternative paths. If a control is hidden, the test presses revealedBy to make it appear.
 var freePlayControls = []struct{ path, revealedBy string }{
 	{"#actions > :nth-child(1)", revealButtons},
 	{"#actions > :nth-child(2)", revealButtons},

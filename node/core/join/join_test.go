@@ -141,6 +141,7 @@ func TestJoinFailsAtFirst(t *testing.T) {
 	}
 }
 
+// A node must refuse a joiner for each of the reasons below, and otherwise let it join.
 func TestHello(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)

@@ -27,7 +27,7 @@ func (w *simWorld) claims(r *simReplica, g lot.GateID) (out []gates.Claim) {
 	return out
 }
 
-// winner returns the highest claim to g from a host that r believes is alive, according to the model.
+// winner returns the claim that should win gate g at r: the highest one whose host is alive in r's view.
 func (w *simWorld) winner(r *simReplica, g lot.GateID) (best gates.Claim, ok bool) {
 	for _, c := range w.claims(r, g) {
 		alive := slices.ContainsFunc(r.view, func(m gates.Member) bool { return m.Alive && m.Host == c.Host })

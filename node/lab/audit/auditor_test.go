@@ -137,7 +137,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		s.exchange()
 		verdict("kept", "n1 n2 n3 n4 n5 n6", "", "")
 		for round := range 2 {
-			time.Sleep(time.Second) // wait out the keep-alive that hides a new member's failure
+			time.Sleep(time.Second) // a view ignores Serf's failure report for a process that has just restarted
 			last := s.nodes[len(s.nodes)-1]
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))

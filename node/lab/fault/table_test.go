@@ -49,6 +49,7 @@ func TestEachFieldOfAnEffect(t *testing.T) {
 	}
 }
 
+// Values exactly at a field's limit must be accepted, and those just past it rejected.
 func TestLimitsOfEffects(t *testing.T) {
 	for _, c := range []struct {
 		e       fault.Effect

@@ -127,6 +127,7 @@ func TestPageIsComplete(t *testing.T) {
 	})
 }
 
+// Metric names, units and help texts must follow Prometheus's conventions.
 func TestConventions(t *testing.T) {
 	t.Cleanup(discardMetrics)
 	inCluster(t, options{names: []string{"larry"}}, func(t *testing.T, all []*meteredNode) {

@@ -37,6 +37,7 @@ func TestFitPowerLaw(t *testing.T) {
 			}
 		}
 	}
+	// Equal errors above and below the fitted line must not change its exponent.
 	g, ok := fitPowerLaw(plotFunction([]float64{1, 2, 4, 8}, func(x float64) float64 {
 		return x * x * map[float64]float64{1: 2, 2: 0.5, 4: 0.5, 8: 2}[x]
 	}))

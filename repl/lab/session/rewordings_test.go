@@ -374,6 +374,7 @@ func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	}
 }
 
+// Each pair is an answer in its current wording, and as 0.6.0 printed it.
 func TestMessagesOfRelease060(t *testing.T) {
 	for _, c := range [][2]string{
 		{"crdt promises that all nodes agree in the end, and that no acknowledged change is lost while a node that has it survives.",
