@@ -14,7 +14,7 @@ import (
 	"parking/node/member"
 )
 
-// living returns the nodes that have neither crashed nor left, sorted by name.
+// living returns the nodes that haven't crashed, left or vanished, sorted by name.
 func (l *lab) living() (out []*testNode) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -27,7 +27,7 @@ func (l *lab) living() (out []*testNode) {
 	return out
 }
 
-// eventually polls until holds returns true, and returns the elapsed virtual time. On timeout, it fails the test and
+// eventually polls until the condition is true, and returns the elapsed virtual time. On timeout, it fails the test and
 // prints each node's state.
 func (l *lab) eventually(within time.Duration, what string, holds func() bool) time.Duration {
 	l.t.Helper()

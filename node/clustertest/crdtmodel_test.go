@@ -129,7 +129,7 @@ func (m *crdtModel) checkFailure(x *request) {
 	}
 }
 
-// checkAcks checks that x's change reached its own node and at least x.acks others. had is the number of replicas that
+// checkAcks checks that x's change reached its own node and at least x.acks others, given the number of replicas that
 // have it. The caller must hold m.mu.
 func (m *crdtModel) checkAcks(x *request, had int) {
 	mayBeOthers := m.shortLogs && !x.exclusive // if x's change was trimmed, x.dots may belong to a later request
@@ -163,7 +163,7 @@ func (m *crdtModel) inEveryLot(x *request) bool {
 	return !slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 
-// recordLosses marks the changes that only the dead node n had as lost, so that checkAgreed doesn't require them.
+// recordLosses marks as lost the changes that only the dead node n had, so that checkAgreed doesn't require them.
 func (m *crdtModel) recordLosses(n *testNode, survivors []*testNode) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -138,8 +138,8 @@ func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
 	return e, isEnforced
 }
 
-// propagate spreads each node's mayHave to every node that it can reach. A cut blocks the way only if one of its
-// endpoints knows about it. Paused nodes receive too, since their sockets buffer data.
+// propagate models replication, spreading each node's marker vehicles to every node that it can reach. A cut blocks the
+// way only if one of its endpoints knows about it. Paused nodes receive too, since their sockets buffer data.
 func (m *faultModel) propagate() {
 	for range m.nodes {
 		for from, a := range m.nodes {

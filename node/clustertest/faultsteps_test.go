@@ -21,8 +21,8 @@ func (s *sim) shuffled() []string {
 	return names
 }
 
-// command runs a command on the node named at. Any error fails the test, unless steps run concurrently, in which case
-// only lot.Range does.
+// command runs a command on the given node. Any error fails the test, unless steps run concurrently, in which case only
+// a lot.Range error does.
 func (s *sim) command(at, text string, run func(context.Context, *testNode) error) {
 	s.logf("%s> %s", at, text)
 	n := s.get(at)
@@ -89,13 +89,13 @@ func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect
 	return links
 }
 
-// known returns the nodes for which s.knows(at, name) is true, in random order.
+// known returns, in random order, the nodes that a command on the given node can refer to; see knows.
 func (s *sim) known(at string) []string {
 	return filter(s.shuffled(), func(name string) bool { return s.knows(at, name) })
 }
 
-// knows reports whether a command on the node named at can refer to name's current process. A node may not have heard
-// of a restart yet, unless all nodes share a computer and the pace is stepwise.
+// knows reports whether a command on the first node can refer to the second node's current process. A node may not have
+// heard of a restart yet, unless all nodes share a computer and the pace is stepwise.
 func (s *sim) knows(at, name string) bool {
 	if name == at || (s.computers == oneComputer && s.pace == stepwise) {
 		return true

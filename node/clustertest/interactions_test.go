@@ -65,8 +65,8 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 			if l.get("ben").has("ONE") != (ending == "heal") {
 				t.Errorf("ben is ready with %d vehicles", l.get("ben").Spaces().Taken)
 			}
-			// With ann gone, ben and cay have bootstrapped a new lot. Once it holds a vehicle, a restarted ann must not
-			// be ready without it.
+			// With ann gone, ben and cay have bootstrapped a new lot. Once that lot holds a vehicle, ann must not
+			// report ready if it restarts still cut off.
 			if ending == "kill" {
 				mustEnter(t, l.get("ben"), "TWO")
 				ann = l.start("ann")
@@ -170,7 +170,7 @@ func TestEndsBehindCut(t *testing.T) {
 }
 
 // A node keeps sending news of a heal until each member acknowledges it. If a node with a different cookie has taken
-// over a dead member's port, that never happens, so retries must be infrequent.
+// over a dead member's port, no acknowledgement ever comes, so retries must be infrequent.
 func TestStrangerAfterHeal(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		dials := &dialCounter{counts: func(addr string) bool { return addr == "10.0.0.1:7003" }}

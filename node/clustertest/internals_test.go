@@ -20,7 +20,7 @@ import (
 // Key derivation is slow and many test nodes share a cookie, so cache the results.
 func init() { private.DeriveKeys = deriveKeys }
 
-var derived sync.Map // *cookie.Keys by cookie
+var derived sync.Map // maps each cookie to its *cookie.Keys
 
 func deriveKeys(text string) (*cookie.Keys, error) {
 	if keys, ok := derived.Load(text); ok {

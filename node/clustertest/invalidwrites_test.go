@@ -54,8 +54,8 @@ func TestInvalidWritesAreRefused(t *testing.T) {
 	})
 }
 
-// If a buggy program does record an invalid plate, the other nodes must log and skip it, without fetching it repeatedly
-// or holding up later changes. The node that recorded it must drop it too, so that the replicas converge.
+// If a buggy program records an invalid plate, the other nodes must log and skip it, without fetching it repeatedly or
+// holding up later changes. The node that recorded it must drop it too, so that the replicas converge.
 func TestInvalidEntryBlocksNothing(t *testing.T) {
 	for way, setup := range map[string]func(*node.Config){
 		"gossip": func(c *node.Config) { c.Push = node.Gossip },

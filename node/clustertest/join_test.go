@@ -142,8 +142,8 @@ func TestRefusedBySecondSeed(t *testing.T) {
 	})
 }
 
-// wantUndisturbed fails the test if witness has announced a change of members or gate owners, or if gateEpochs no
-// longer returns epochs.
+// wantUndisturbed fails the test if witness has announced a change of members or gate owners, or if a gate has moved
+// since the caller recorded gateEpochs.
 func (l *lab) wantUndisturbed(epochs string, witness *testNode) {
 	l.t.Helper()
 	time.Sleep(3 * time.Second)

@@ -14,13 +14,13 @@ import (
 func largeLot() []lot.Vehicle {
 	all := make([]lot.Vehicle, 85_000)
 	for i := range all {
-		plate := strings.Repeat("𠮷", 11) + fmt.Sprintf("%05d", i) // 49 bytes
+		plate := strings.Repeat("𠮷", 11) + fmt.Sprintf("%05d", i) // 49 bytes each, to inflate the snapshot
 		all[i] = lot.Vehicle{Plate: lot.Plate(plate), Entry: lot.Entry{Gate: 1, Node: "larry", Since: time.Now()}}
 	}
 	return all
 }
 
-// A lot that is too large for one message must survive a rolling restart. The log has been compacted, so each node
+// A parking lot too large for one message must survive a rolling restart. The log has been compacted, so each node
 // needs a snapshot.
 func TestLargeLotSurvivesRollingRestart(t *testing.T) {
 	needsLongWithoutRace(t, "a lot with 85,000 vehicles")

@@ -151,7 +151,7 @@ func TestWarningBehindCut(t *testing.T) {
 	}
 }
 
-// The verdict must work out which nodes are cut off from the fault itself, not from its description, which is arbitrary text.
+// To decide which nodes are cut off, the verdict must use the fault itself, not its description, which is arbitrary text.
 func TestVerdictIgnoresDescriptions(t *testing.T) {
 	for _, c := range []struct {
 		description, healed string

@@ -65,7 +65,7 @@ func (n *testNode) countNotices(substr string) (count int) {
 
 var errNoName = errors.New("parking.test: no such name")
 
-// addrs returns n addresses on the lab's host, with consecutive ports starting at from.
+// addrs returns n addresses on the lab's host, counting up from the given port.
 func addrs(from, n int) (all []string) {
 	for port := from; port < from+n; port++ {
 		all = append(all, fmt.Sprintf("10.0.0.1:%d", port))

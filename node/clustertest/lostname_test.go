@@ -27,7 +27,8 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// launchLaptop launches a node on the numbered computer. The node joins through computer via, unless number is 0.
+// launchLaptop launches a node on the computer with the given number. The via argument selects the computer to join,
+// and is ignored on computer 0.
 func (l *lab) launchLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	return l.launchAt(firstPort+number, name, append(change, func(c *node.Config) {
 		if c.Directory, c.History, c.Gossip = nil, new(history.Memory), 0; number > 0 {
@@ -187,7 +188,8 @@ func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	})
 }
 
-// A nonPuller ignores the next toIgnore requests to pull from a peer, imitating version 0.3.0, which ignores them all.
+// A nonPuller ignores peers' requests to pull until its toIgnore counter runs out. It imitates version 0.3.0, which
+// ignores them all.
 type nonPuller struct {
 	wireconnect.PeerHandler
 	toIgnore *atomic.Int32
@@ -198,7 +200,7 @@ func (p nonPuller) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 	return p.PeerHandler.Hello(ctx, req)
 }
 
-// loseNameInSleep freezes harry with two unreplicated vehicles, lets a second harry take its name, and then wakes it.
+// loseNameInSleep freezes harry, gives it two unreplicated vehicles, and wakes it after a second harry takes its name.
 // It returns larry and the first harry. Every node is a nonPuller.
 func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, first *testNode) {
 	needsLongWithoutRace(t, "has many handshakes")
@@ -210,7 +212,7 @@ func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, firs
 	_, err := larry.Inject(node.WithKeep(t.Context()), "link", linksBetween([]string{"harry"}, []string{"larry"}, fault.Effect{DropPushes: true}))
 	l.must(err)
 	first.host.Freeze(true)
-	// A frozen node's goroutines keep running, so stop harry from marking larry as failed. A real sleeping process wouldn't.
+	// Unlike a real sleeping process, a frozen node keeps running its goroutines, so stop harry from marking larry as failed.
 	sleep := func(d time.Duration) {
 		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 			first.View.KeepAlive(larry.Self)

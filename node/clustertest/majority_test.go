@@ -34,7 +34,7 @@ func (n *testNode) enterVehicle(t *testing.T, p lot.Plate, refusal string) {
 	}
 }
 
-// A single node has no quorum. It must tell the user how to get one, and accept entries as soon as a second node is up.
+// A lone Raft node has no quorum. It must tell the user how to get one, and accept entries as soon as a second node is up.
 func TestLotOpensWithSecondNode(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
@@ -53,7 +53,7 @@ func TestLotOpensWithSecondNode(t *testing.T) {
 	})
 }
 
-// A node cut off from the majority must refuse writes, and its gates must move to the majority.
+// A Raft node cut off from the majority must refuse writes, and its gates must move to the majority.
 func TestMinorityRefuses(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -103,7 +103,7 @@ func TestEntryRightAfterHeal(t *testing.T) {
 		nodes := l.cluster("larry", "gary")
 		larry, gary := nodes[0], nodes[1]
 		sees := func(n *testNode, other int) bool { return n.Members()[other].Status == member.Alive }
-		// The delay makes larry see gary as alive, which takes one ping, before it can open a connection to gary.
+		// With this delay, larry sees gary as alive (after one ping) before it can open a connection to gary.
 		l.inject(larry, "slow", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"}, fault.Link{From: "gary", To: "larry"})
 		l.cut([]string{"larry"}, []string{"gary"})
 		l.eventually(15*time.Second, "both to be alone", func() bool { return !sees(larry, 0) && !sees(gary, 1) })
@@ -115,8 +115,8 @@ func TestEntryRightAfterHeal(t *testing.T) {
 	})
 }
 
-// If the network is partitioned at startup, each side bootstraps a lot. After the heal, the younger lot's nodes must
-// report the conflict, and join the older lot when restarted.
+// If the network is partitioned at startup, each side bootstraps its own lot. After the heal, the younger lot's nodes
+// must report the conflict, and join the older lot when restarted.
 func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}

@@ -119,7 +119,8 @@ func (h *hostNode) isReady() bool {
 	}
 }
 
-// membersAre returns a condition that holds when every node's list of live members prints as names, such as "[gary larry]".
+// membersAre returns a condition that holds when every node lists exactly the given live members, written like
+// "[gary larry]".
 func membersAre(names string, nodes ...*hostNode) func() bool {
 	return func() bool {
 		return !slices.ContainsFunc(nodes, func(h *hostNode) bool { return fmt.Sprint(h.aliveNames()) != names })

@@ -48,7 +48,7 @@ func TestNetworkSplitAndHeal(t *testing.T) {
 				var admitted []lot.Plate
 				for i := range 40 {
 					n := sides[i%2][l.rand.IntN(len(sides[i%2]))]
-					p := plate(i / 2) // the same plate on both sides
+					p := plate(i / 2) // so that both sides admit each plate
 					if err := n.Enter(t.Context(), lot.GateID(i%4+1), p); err != nil {
 						t.Fatal(err)
 					}

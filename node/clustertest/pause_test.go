@@ -53,7 +53,7 @@ func (l *lab) healCommand(at *testNode, which node.Selection) (all []string) {
 	return append(resumed, clocks...)
 }
 
-// awaitFailed waits until no node in by considers the named node alive.
+// awaitFailed waits until none of the given observers considers the named node alive.
 func (l *lab) awaitFailed(name string, by ...*testNode) {
 	l.t.Helper()
 	took := l.eventually(8*time.Second, "the others to notice that "+name+" does not answer", func() bool {
@@ -175,7 +175,7 @@ func TestPausesOfDepartedNode(t *testing.T) {
 		l.resume(moe, "gary")
 		l.eventually(3*time.Second, "gary to notice the failures", func() bool { return gary.countAlive() == 2 })
 		harry = l.start("harry")
-		// Because gary was paused when harry crashed, it has to wait for SWIM to detect the failure.
+		// Allow extra time: gary was paused when harry crashed, so it must wait for SWIM to detect the failure.
 		t.Logf("harry's restart settled after %v", l.settled(8*time.Second))
 		l.pause(harry, "gary", 0)
 		l.awaitFailed("gary", harry, moe)
@@ -253,7 +253,7 @@ func TestPauseOfANodeWithoutFaults(t *testing.T) {
 	})
 }
 
-// A pause must end when its process dies, and "kill-node" must work on a paused node.
+// A pause must end when the paused process dies, and "kill-node" must work on a paused node.
 func TestPauseEndsWithItsProcess(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

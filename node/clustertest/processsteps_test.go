@@ -96,7 +96,7 @@ func (s *sim) mayStop(at, name string) bool {
 		// A Raft voter with a disk keeps its vote after it leaves, so only one voter may be down at a time.
 		isUp := func(voter string) bool { return s.faults.nodes[voter] != nil }
 		return !s.isRaft() || every(s.get(at).Status().Group.Voters, isUp)
-	case name == at && (s.pace == stepwise || s.disk == "none"): // spare one node, to remember the faults or the lot
+	case name == at && (s.pace == stepwise || s.disk == "none"): // one node must survive to remember the faults or the lot
 		return false
 	case !s.isRaft() || s.disk != "none":
 		return true

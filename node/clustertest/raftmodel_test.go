@@ -50,9 +50,9 @@ type raftRequest struct {
 	answer lot.Code
 }
 
-// A vehicleState is raftModel's state. Its entries and exits count the requests whose outcome is unknown. The model
-// applies one of them only when a later response can't be explained otherwise. Letting porcupine try every position for
-// each would make its search exponential.
+// A vehicleState is raftModel's state. The entries and exits fields count the requests whose outcome is unknown. The
+// model applies one of them only when a later response can't be explained otherwise. Letting porcupine try every
+// position for each would make its search exponential.
 type vehicleState struct {
 	isIn           bool
 	entries, exits int
@@ -117,7 +117,7 @@ func (r *applyChecker) errors() []string {
 }
 
 // check verifies a batch that the named replica applied. The digest must match the other replicas', the lot must not be
-// over capacity, and changes made through a gate must come from its owner. check tracks the replica's gate owners in
+// over capacity, and changes made through a gate must come from its owner. It also updates the replica's map of gate
 // owners, and reports whether the batch bootstraps a second lot.
 func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
 	r.mu.Lock()

@@ -72,7 +72,8 @@ func replaceAll(t *testing.T, l *lab) {
 	}
 }
 
-// awaitReadiness polls n, like a readiness probe, until it reports ready. kills is only for the failure message.
+// awaitReadiness polls n, like a readiness probe, until it reports ready. The kills argument only appears in the
+// failure message.
 func (l *lab) awaitReadiness(n *testNode, kills int) {
 	l.t.Helper()
 	for begin := time.Now(); ; time.Sleep(time.Millisecond) {

@@ -107,7 +107,8 @@ func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	return dots
 }
 
-// couldRemove reports whether x could have removed the entry d. asked is when the request that created d began.
+// couldRemove reports whether x could have removed the entry d. The asked argument is the start time of the request
+// that created d.
 func (x *request) couldRemove(d crdt.Dot, asked time.Time) bool {
 	switch {
 	case !x.out || x.refused():

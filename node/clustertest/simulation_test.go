@@ -57,7 +57,7 @@ func TestSimulation(t *testing.T) {
 			t.Parallel()
 			w := drawWorld(seed)
 			isSlowBuild := testkit.Race || runtime.GOOS == "js"
-			if isSlowBuild && *simSeed == 0 { // an idle hour or twelve nodes would take a minute of real time
+			if isSlowBuild && *simSeed == 0 { // simulating an idle hour or twelve nodes would take a minute in these builds
 				w.idlesLong = false
 				w.isBusy = false
 				w.size = min(w.size, 5)
@@ -93,7 +93,7 @@ type sim struct {
 	lastFull      atomic.Int64 // when a replica was last full, in Unix nanoseconds
 	facts         sync.Map     // set of facts that relax the checks, such as logsGone
 	exited        []*testNode
-	reserved      sync.Map // names that a node picked although they aren't its slot's; see chooseName
+	reserved      sync.Map // set of names that chooseName picked instead of the slot's own name
 	met           sync.Map // set of {a, b} where process a has seen process b alive
 	reported      sync.Map // the latest crdt.Version that sender reported to receiver, by {receiver, sender}
 	log           logLines
@@ -133,8 +133,8 @@ func (s *sim) logf(format string, args ...any) {
 	fmt.Fprintf(&s.log, "%9.3fs %s\n", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// drawStep picks a random step, which takes the name of an unpaused node to run at. Steps that are listed twice are
-// twice as likely.
+// drawStep picks a random step. The step's argument names an unpaused node for it to act on. Steps that are listed
+// twice are twice as likely.
 //
 // After a --keep fault, drawStep favours stopping a node, since the flag only matters across restarts. During a cut or
 // pause, it favours adding a node that has to choose its own name.
@@ -226,8 +226,8 @@ func (s *sim) do(f func()) {
 	}
 }
 
-// within reports whether holds becomes true before limit expires. It allows extra time for 20 fsyncs, which a Raft
-// group may need to add all its voters.
+// within reports whether the condition becomes true before the time limit. It allows extra time for 20 fsyncs, which a
+// Raft group may need to add all its voters.
 func (s *sim) within(limit time.Duration, holds func() bool) bool {
 	deadline := time.Now().Add(limit + 20*s.syncTime)
 	for !holds() {

@@ -47,7 +47,7 @@ const (
 // Values of world.computers.
 const (
 	oneComputer = "one"
-	classroom   = "classroom" // one computer per node; the others --join the first (the teacher)
+	classroom   = "classroom" // one computer per node; everyone joins the first node, the teacher
 	pods        = "pods"      // nodes find each other by DNS; a restart changes the address and loses the history
 )
 
@@ -143,7 +143,7 @@ func drawWorld(seed uint64) world {
 		w.has[bursts] = oneIn(r, 2)
 	}
 	wantsFastPushPull := oneIn(r, 4)
-	// Favour fast push/pull in calm worlds. No node fails there, so they catch every false report of a failure.
+	// Favour fast push/pull in calm worlds. No node fails there, so any reported failure is known to be false.
 	if w.pace == calm && !wantsFastPushPull {
 		wantsFastPushPull = !oneIn(r, 3)
 	}
