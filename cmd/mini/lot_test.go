@@ -18,8 +18,8 @@ func TestLot(t *testing.T) {
 	rapid.Check(t, playRandomStory)
 }
 
-// playRandomStory has three replicas record changes while pushes are lost, duplicated and reordered, and pulls are cut
-// short. The replicas must converge once they have all pulled from each other.
+// playRandomStory records random changes on three replicas while pushes are lost, duplicated and reordered, and pulls
+// are cut short. The replicas must converge once they have all pulled from each other.
 func playRandomStory(t *rapid.T) {
 	w := newWorld("larry", "gary", "harry")
 	anyNode := rapid.SampledFrom(w.nodes)

@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// A computer is a private range of ports. It isolates one test's mini processes from those of other tests, and from any
-// that you are running.
+// A computer simulates a separate machine by using a private range of ports. This isolates one test's mini processes
+// from other tests and from any mini that you started yourself.
 type computer struct {
 	t         *testing.T
 	firstPort int
@@ -84,8 +84,8 @@ func (c computer) start(name string) *process {
 	return p
 }
 
-// await types line repeatedly until the new output contains want. If line is empty, it types nothing and searches all
-// the output.
+// await types the given line repeatedly until the wanted text appears in new output. With an empty line, it types
+// nothing and searches all the output.
 func (p *process) await(line, want string) {
 	p.t.Helper()
 	before := 0
@@ -159,7 +159,7 @@ func TestPullServesLateNode(t *testing.T) {
 	harry.await("read", "300 of 100 spaces taken")
 }
 
-// awaitCars waits for CAR0, CAR1 and so on to enter. Each gets its own timeout, so only a stall fails the test.
+// awaitCars waits for CAR0, CAR1 and so on to enter. Each car gets its own timeout, so slow progress doesn't fail the test.
 func (p *process) awaitCars(count int, origin string) {
 	p.t.Helper()
 	for i := range count {
@@ -185,7 +185,7 @@ func TestStartCopiesTheLot(t *testing.T) {
 	}
 }
 
-// startingHere guards the global firstPort against parallel tests.
+// startingHere serializes startHere, which sets the global firstPort.
 var startingHere sync.Mutex
 
 // startHere starts a node in the test's own process.

@@ -65,7 +65,7 @@ type world struct {
 	lots    map[string]Lot
 	models  map[string]model
 	made    model    // every change made on any node
-	changes []Change // the changes in made, oldest first
+	changes []Change // the same changes as a list, oldest first
 }
 
 func newWorld(nodes ...string) *world {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A step is one action in a story. Its sentence describes it in failure reports.
+// A step is one action in a story. The sentence field describes it in failure reports.
 type step struct {
 	sentence string
 	do       func(*world)
@@ -53,7 +53,7 @@ func nameChange(c Change) string {
 	return "the entry of " + c.Plate
 }
 
-// search tries every story of at most length steps, and describes the first that fails. It returns "" if none does. The
+// search tries every story up to the given length, and describes the first that fails. It returns "" if none does. The
 // search is breadth-first, so it finds a shortest failure.
 func search(length int, nodes ...string) string {
 	for queue := [][]step{nil}; len(queue) > 0; queue = queue[1:] {
@@ -71,7 +71,7 @@ func search(length int, nodes ...string) string {
 	return ""
 }
 
-// tell formats a failing story, and adds whether the replicas recover once they have all pulled.
+// tell formats a failing story, and notes whether the replicas recover once they have all pulled.
 func tell(story []step, w *world, failure error) string {
 	var text strings.Builder
 	for i, s := range story {

@@ -19,12 +19,13 @@ import (
 // offered lists the packages that make up the public Go API.
 var offered = []string{"lot", "lot/crdt", "gates", "node", "node/core", "node/cookie", "node/member"}
 
-// pinned lists packages that are only partly public: programs need them to fill in a node.Config or name a result type.
-// Their import paths must not change, nor may the names of types that the offered packages expose. The rest of their
-// contents may change.
+// pinned lists packages that are only partly public. Programs import them to fill in a node.Config or name a result
+// type, so their import paths must not change. Nor may the names of types that the public API exposes. Everything else
+// in them may change.
 var pinned = []string{"node/event", "node/disk", "node/lab/fault", "node/lab/history", "node/lab/verdict", "node/lab/watch"}
 
-// needed lists further names in pinned packages that must stay: programs use them, although no offered package exposes them.
+// needed lists other names in the pinned packages that must not change. Programs use them, although the public API
+// doesn't expose them.
 var needed = []string{"event.On", "disk.Dir", "disk.OpenDir", "disk.Memory", "history.Dir", "history.NewDir", "history.Memory"}
 
 var writeAPI = flag.String("write-api", "", "write the present Go API to testdata/api/`RELEASE`.txt")
@@ -59,8 +60,8 @@ func TestProgramsForReleases(t *testing.T) {
 	}
 }
 
-// The breaks function must report incompatible API changes and allow compatible ones. Each case edits source, and is
-// given as old, new pairs for strings.NewReplacer.
+// The breaks function must report incompatible API changes and allow compatible ones. Each case is a list of
+// strings.NewReplacer arguments that edit the source below.
 func TestBreaks(t *testing.T) {
 	const source = `package lot
 		const Max = 4
@@ -152,9 +153,9 @@ var ownType = regexp.MustCompile(`\bparking/[\w/]+\.\w+`)
 // stronger maps a kind of member to one that can replace it without breaking programs.
 var stronger = map[string]string{"promoted-field": "field", "pointer-method": "method"}
 
-// breaks returns the incompatible changes between release and present. Starting from the packages, it matches types by
-// where they are used, so that renaming one is allowed. A type's successor is the type that replaces it in a
-// declaration, and must be the same in every declaration.
+// breaks returns the incompatible changes between a released API and the present one. Starting from the packages, it
+// matches types by where they are used, so that renaming one is allowed. A type's successor is the type that replaces
+// it in a declaration, and must be the same in every declaration.
 func breaks(release, present listing) (found []string) {
 	successors := make(map[string]string)
 	var compare func(owner, successor string)

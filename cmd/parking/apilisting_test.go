@@ -49,7 +49,7 @@ func loadPackages(t *testing.T) (offeredPackages, pinnedPackages []*types.Packag
 }
 
 // listAPI lists the offered packages' exported names, and every type in this module that is reachable from them. For
-// pinned packages, it lists only the reachable types, their constants and the names in needed.
+// pinned packages, it lists only the reachable types, their constants and the names in [needed].
 func listAPI(offered, pinned []*types.Package) listing {
 	l := make(listing)
 	for _, p := range offered {
@@ -165,8 +165,8 @@ func fieldNames(s *types.Struct, seen map[*types.Struct]bool) (names []string) {
 	return names
 }
 
-// spell formats t with aliases resolved and parameter names omitted. As a side effect, it adds any of this module's
-// types that t mentions to l.
+// spell formats t with aliases resolved and parameter names omitted. If t mentions types from this module, spell also
+// adds them to l.
 func (l listing) spell(t types.Type) string {
 	switch t := types.Unalias(t).(type) {
 	case *types.Basic:

@@ -105,7 +105,7 @@ func TestBenchCommandsInDocs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if filepath.Base(page) == "benchmarks.md" { // its tables give just the arguments, in the last column
+		if filepath.Base(page) == "benchmarks.md" { // this page's tables omit "parking bench" from each command
 			text = workloadCell.ReplaceAll(text, []byte("`parking bench $1`"))
 		}
 		for _, m := range command.FindAllStringSubmatch(string(text), -1) {

@@ -21,7 +21,7 @@ func (h *testHost) installBrowsers(script string, names ...string) {
 	h.env = append(h.env, "PATH="+h.dir+":"+os.Getenv("PATH"))
 }
 
-// awaitLine waits until file, relative to h.dir, ends in a newline, and returns its contents.
+// awaitLine waits until the named file in h.dir ends in a newline, and returns its trimmed contents.
 func (h *testHost) awaitLine(file string) string {
 	h.t.Helper()
 	var b []byte

@@ -21,7 +21,7 @@ import (
 
 // A seat is an entrance that has been set up and is ready for input.
 type seat struct {
-	// enter submits a line. Its output may arrive later, so poll seen, which returns the output so far.
+	// enter submits a line. The output may arrive later, so poll the returned function, which gives the output so far.
 	enter func(line string) (seen func() string)
 	// running maps each running node's name to its incarnation, which changes on restart.
 	running func() map[string]any
@@ -64,7 +64,7 @@ func (h *testHost) services(names ...string) seat {
 	return s
 }
 
-// atPrompt waits for larry's prompt in w, and returns a copy of s that types there.
+// atPrompt waits for larry's prompt in w, and returns a copy of s whose enter function types at that prompt.
 func (s seat) atPrompt(w *window) seat {
 	w.expectPrompt("larry")
 	s.enter = func(line string) func() string {
@@ -119,8 +119,8 @@ func openPageOf(node string) func(h *testHost) seat {
 	return func(h *testHost) seat { return h.services("larry", "gary").atPage(h.visit(node)) }
 }
 
-// demo runs "parking demo" on a session that starts three nodes, kills harry and then runs step. The surviving nodes
-// stay up afterwards.
+// demo runs "parking demo" on a session that starts three nodes, kills harry and then runs the given step. The
+// surviving nodes stay up afterwards.
 func (h *testHost) demo(step string, flags ...string) (*window, seat) {
 	file := h.write("entrance.park", "start larry+gary+harry\nkill harry\n"+step)
 	w := h.open(24, append([]string{"demo", file, "--stay", "--pace", "1ms"}, flags...)...)

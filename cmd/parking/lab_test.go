@@ -286,8 +286,8 @@ func TestLabInsideUserTmux(t *testing.T) {
 	h.awaitAnswer(`\A1\n\z`, "list-windows", "-a", "-F", "#{window_index}")
 }
 
-// Pausing a node hands its terminal back to the shell, so after "resume" the node runs as a background job. "fg" must
-// then bring back a working prompt.
+// Pausing a node hands its terminal back to the shell, so after "resume" the node runs as a background job. Typing "fg"
+// must then bring back a working prompt.
 func TestResumedNodeReturnsToForeground(t *testing.T) {
 	bash := testkit.NeedsProgram(t, "bash", "-c", ":") // unlike sh, bash restores the terminal's modes
 	h := newTmuxHost(t, "PS1=shell$ ")

@@ -114,7 +114,6 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// freePort reserves a port until the test ends.
 func freePort(t *testing.T) string {
 	t.Helper()
 	return strconv.Itoa(testkit.ReservePorts(t))

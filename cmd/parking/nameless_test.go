@@ -10,7 +10,6 @@ import (
 	"testing"
 )
 
-// listen occupies a loopback port until the test ends.
 func listen(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -43,8 +42,8 @@ func forward(t *testing.T, to string) string {
 	return l.Addr().String()
 }
 
-// A whole class must be able to share one command line without --sname. The same --join address must therefore work
-// both for the first node, which listens on that address, and for later ones.
+// Students must all be able to use the same command line, without --sname. One --join address must therefore work both
+// for the first node, which listens on that address, and for later ones.
 func TestNamelessNodeJoinsOwnAddress(t *testing.T) {
 	h, port := newHost(t), freePort(t)
 	own := "127.0.0.1:" + port

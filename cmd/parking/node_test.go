@@ -134,7 +134,7 @@ func TestServeSignals(t *testing.T) {
 	in.Close()
 }
 
-// A node that can't start must say why in a single line, in the configured log format.
+// A node that cannot start logs one line that says why, in the configured log format.
 func TestServeErrors(t *testing.T) {
 	const inUse = `127\.0\.0\.1:\d+ is already in use; choose another port, or pass `
 	h := newHost(t)

@@ -11,7 +11,6 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// With TERM=dumb, the prompt must work without writing any escape sequences.
 func TestDumbTerminal(t *testing.T) {
 	h := newHost(t, "TERM=dumb")
 	larry := h.open(24, "--sname", "larry")
@@ -26,7 +25,7 @@ func TestDumbTerminal(t *testing.T) {
 	larry.send("frobnicate\r")
 	larry.expect("^error: unknown command frobnicate; ")
 	larry.expectPrompt("larry")
-	larry.send("watch 50ms spaces\r") // await its output, so that Ctrl-C arrives after the line has been read
+	larry.send("watch 50ms spaces\r") // wait for output below, so Ctrl-C arrives after this line has been read
 	larry.expect("^100 spaces: 1 taken, 99 free$")
 	larry.send("\x03")
 	larry.expectPrompt("larry")
@@ -80,7 +79,7 @@ func TestPromptWithoutDeadlines(t *testing.T) {
 }
 
 // The prompt must work where /dev/tty can't be polled, as on macOS. To simulate that on Linux, the test mounts a
-// regular file over /dev/tty. Line editing must still work, unless the terminal's own device file is mounted over too.
+// regular file over /dev/tty. Line editing must still work, unless a mount also hides the terminal's own device file.
 func TestTerminalWithoutPolling(t *testing.T) {
 	testkit.NeedsCommand(t, "the right to mount a file",
 		exec.Command("unshare", "--map-root-user", "--mount", "mount", "--bind", "plain_test.go", "/dev/tty"))

@@ -42,7 +42,6 @@ func TestEventsAboveLine(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// A "note:" message must appear above the line being typed.
 func TestNoticesAboveLine(t *testing.T) {
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry", "--join", "127.0.0.1:1")
@@ -165,8 +164,8 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// expectMenu types keys and waits for a completion menu that matches the pattern menu. If none appears, it presses more
-// keys to retry, because attach suspends completion for a second when the node is slow to reply.
+// expectMenu types the given keys and waits for a completion menu that matches a regular expression. If none appears,
+// it presses more keys to retry, because attach suspends completion for a second when the node is slow to reply.
 func (w *window) expectMenu(typed, menu string) {
 	w.t.Helper()
 	re := regexp.MustCompile("(?s)" + menu)
@@ -304,8 +303,8 @@ func TestPasteReadme(t *testing.T) {
 	}
 }
 
-// Typing "gary>" at larry's prompt must connect the prompt to gary. It must return to larry, without stopping larry,
-// after "quit", Ctrl-D, "larry>" or gary's death.
+// Typing "gary>" at larry's prompt must connect the prompt to gary. After "quit", Ctrl-D, "larry>" or gary's death, the
+// prompt must return to larry, which must keep running.
 func TestPromptMovesToAnotherNode(t *testing.T) {
 	h := newHost(t)
 	larry, gary := h.open(40, "--sname", "larry"), h.open(24, "--sname", "gary")

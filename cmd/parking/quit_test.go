@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Quitting the last node must warn that the lot will be lost, and leave time to cancel with Ctrl-C and save it.
+// Quitting the last node must warn that the lot will be lost, and give the user time to press Ctrl-C and save the lot.
 func TestQuitAtLastNode(t *testing.T) {
 	for name, keys := range map[string]string{"quit": "quit\r", "Ctrl-D": "\x04"} {
 		t.Run(name, func(t *testing.T) {
@@ -141,8 +141,8 @@ func TestQuitBehindCutWithLostVoters(t *testing.T) {
 	}
 }
 
-// A frozen member is still listed as alive, but can't be relied on to keep the lot. The other node must warn exactly
-// once that it is the last, whether it quits or gets SIGTERM.
+// A member frozen by SIGSTOP is still listed as alive, but can't be relied on to keep the lot. Its only peer must warn
+// exactly once that it is the last node, whether it quits or gets SIGTERM.
 func TestQuitBesideFrozenMember(t *testing.T) {
 	for how, want := range map[string]string{
 		"quit":   `larry is the last node\. The lot \(1 vehicle\) will be lost when it exits`,

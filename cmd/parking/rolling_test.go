@@ -106,7 +106,7 @@ func TestRollingRestart(t *testing.T) {
 		t.Errorf("the verdict is %+v", report)
 	}
 	for _, c := range report.Checks {
-		if c.Name == "gates" { // log gate downtime without checking it; virtual-time tests do that
+		if c.Name == "gates" { // only log gate downtime, since the virtual-time tests check it
 			t.Logf("%d acknowledged changes; gates %s: %s", total, c.Word, c.Text)
 		}
 	}

@@ -39,11 +39,11 @@ var entrances = []struct {
 	{"tab", clusterPage, openTab, "-larry", true},
 }
 
-// An outcome is the expected result of a line. seen is a pattern for the output. fate lists the affected nodes: "-gary"
-// if gary exits, "+gary" if it starts or restarts.
+// An outcome is the expected result of a line. The output must match the pattern in the seen field. The fate field
+// lists the affected nodes: "-gary" if gary exits, "+gary" if it starts or restarts.
 type outcome struct{ seen, fate string }
 
-const asEntrance = "?" // a fate that depends on the entrance; see entrances' quit field
+const asEntrance = "?" // a placeholder fate, replaced by each entrance's quit field
 
 func everywhere(o outcome) [4]outcome { return [4]outcome{o, o, o, o} }
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// A script that happens to listen on its own --join address must not mistake itself for the node it meant to join. Here
-// that happens because larry reuses its previous port. On a real network, it happens because a script takes the default
-// port, 7946, if it is free.
+// A script that happens to listen on its own --join address must not mistake itself for the node it meant to join. In
+// this test, larry gets that address by reusing its previous port. On a real network, a script gets it by taking the
+// default port, 7946, when that port is free.
 func TestScriptDoesNotJoinItself(t *testing.T) {
 	h := newHost(t)
 	own, other := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
@@ -66,7 +66,7 @@ func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	own := "127.0.0.1:" + freePort(t)
 	backup := filepath.Join(h.dir, "lot.json")
 	flags := []string{"--sname", "larry", "--join", own, "--data", filepath.Join(h.dir, "data")}
-	h.run("--sname", "gary", "-c", "save "+backup) // a backup of the lot after every vehicle has left
+	h.run("--sname", "gary", "-c", "save "+backup) // an empty backup, as if every vehicle had left
 	h.run(append(flags, "--bind", own, "-c", "track_entry ONE 1")...)
 
 	script := h.open(24, append(flags, "--format", "json", "-c", "save "+filepath.Join(h.dir, "new.json"), "-c", "save "+backup)...)

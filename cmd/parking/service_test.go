@@ -66,8 +66,7 @@ func (s *service) parseLog(text string) (all []logLine) {
 	return all
 }
 
-// awaitLog waits until the log contains a record whose msg is exactly message, and returns the value of attr in the
-// first such record.
+// awaitLog waits for a log record with exactly the given message, and returns the value of attr in the first such record.
 func (s *service) awaitLog(message, attr string) (value string) {
 	s.t.Helper()
 	if !s.Log.Poll(testkit.Patience, func(text string) bool {

@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// fakeTmux is a stand-in for tmux that gives canned replies. It logs its arguments, followed by "<" and any commands
-// from stdin.
+// fakeTmux is a shell script that gives canned replies in place of tmux. It logs its arguments, followed by "<" and any
+// commands from stdin.
 const fakeTmux = `#!/bin/sh
 [ -e "$HOME/lab.pid" ] || echo $PPID >"$HOME/lab.pid" # only once, because a test may be reading it
 input=
@@ -211,7 +211,7 @@ func TestFailedLabClosesWindow(t *testing.T) {
 
 func TestInterruptedLabClosesWindow(t *testing.T) {
 	h := newFakeTmuxHost(t)
-	h.env = append(h.env, "TEST_NO_NODE=") // make lab wait for its first node, which never starts
+	h.env = append(h.env, "TEST_NO_NODE=") // make "parking lab" wait for its first node, which never starts
 	w := h.open(40, "lab", "larry", "gary")
 	log := func() string {
 		b, _ := os.ReadFile(filepath.Join(w.dir, "tmux.log"))

@@ -62,8 +62,8 @@ func (v *visitor) get(path string) (body string) {
 	return string(b)
 }
 
-// follow reads the event stream until it closes. It calls begun after the first line, and also on return so that an
-// early failure doesn't leave the caller waiting.
+// follow reads the event stream until it closes. It runs the callback after the first line, and again on return so that
+// an early failure doesn't leave the caller waiting.
 func (v *visitor) follow(begun func()) {
 	defer begun()
 	r, err := v.http.Get(v.base + "/events")
@@ -206,7 +206,6 @@ func TestBrowserGetsTicket(t *testing.T) {
 	}
 }
 
-// A node must be able to shut down while browsers are streaming its events.
 func TestNodeLeavesWithOpenPages(t *testing.T) {
 	h := newHost(t)
 	larry := h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()

@@ -77,7 +77,7 @@ type window struct {
 	pty           *os.File
 	shell         *exec.Cmd
 	raw           testkit.Output // all output, including the shell's
-	output        testkit.Output // raw without escape sequences or carriage returns
+	output        testkit.Output // the same, without escape sequences or carriage returns
 	partialEscape []byte         // an escape sequence that is still incomplete
 	matchedLen    int            // bytes of output that expect has consumed
 	outputEnded   chan struct{}
@@ -91,7 +91,6 @@ func (h *testHost) open(rows uint16, args ...string) *window {
 	return h.openScript(windowScript, rows, args...)
 }
 
-// openScript is like open, but runs script instead of windowScript.
 func (h *testHost) openScript(script string, rows uint16, args ...string) *window {
 	h.t.Helper()
 	w := &window{testHost: h, outputEnded: make(chan struct{})}

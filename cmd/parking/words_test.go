@@ -13,7 +13,7 @@ import (
 )
 
 // Errors must quote the user's input verbatim. The inputs are package names, because code that strips prefixes such as
-// "node: " from errors could strip those too. Each error must match the one for a nonsense word.
+// "node: " from errors could strip those too. Apart from the name, each error must equal the error for a nonsense word.
 func TestErrorsKeepTheUsersWords(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

@@ -3,7 +3,7 @@ package main
 import "testing"
 
 func TestMergeDataSegments(t *testing.T) {
-	// before is a Wasm header and a memory section. after is a custom section.
+	// The data section goes between a Wasm header and memory section (before) and a custom section (after).
 	const before, after = "\x00asm\x01\x00\x00\x00" + "\x05\x03\x01\x00\x01", "\x00\x02\x01x"
 	const split = "\x0b\x0e\x02" + "\x00\x41\x05\x0b\x01c" + "\x00\x41\x01\x0b\x02ab"
 	const merged = "\x0b\x0c\x01" + "\x00\x41\x00\x0b\x06\x00ab\x00\x00c"

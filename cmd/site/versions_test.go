@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// newSite builds the site with a fake Wasm program. It first edits each file in changed by appending a comment.
+// newSite builds the site with a fake Wasm program, after appending a comment to each of the named files.
 func newSite(t *testing.T, changed ...string) site {
 	t.Helper()
 	s, err := assemble([]byte("// Go's support code"))
