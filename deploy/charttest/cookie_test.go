@@ -99,7 +99,7 @@ func (c *fakeAPI) apply(objects ...runtime.Object) {
 	}
 }
 
-// applySecret creates or replaces a Secret. entries alternates keys and values.
+// applySecret creates or replaces a Secret from alternating keys and values.
 func (c *fakeAPI) applySecret(name string, entries ...string) {
 	s := &core.Secret{
 		TypeMeta:   metav1.TypeMeta{Kind: "Secret", APIVersion: "v1"},
@@ -231,7 +231,7 @@ func TestRollbackKeepsCookie(t *testing.T) {
 	expectError(t, again, "or delete the Secret if no pod uses it")
 }
 
-// An upgrade must be refused if it changes a setting that would keep new pods from joining the running ones.
+// An upgrade must be refused if it changes a setting in a way that would prevent new pods from joining the running ones.
 func TestUpgradeKeepsClusterTogether(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)

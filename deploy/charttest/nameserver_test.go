@@ -18,7 +18,7 @@ type nameserver struct {
 
 	mu    sync.Mutex
 	pods  []netip.Addr
-	asked map[string]int // number of queries, by name
+	asked map[string]int // number of queries for each name
 }
 
 func newNameserver(t *testing.T, name string) *nameserver {

@@ -28,7 +28,7 @@ func init() {
 	}
 }
 
-// eachFile renders the chart with each file in testdata/values, and runs check in a subtest.
+// eachFile renders the chart with each file in testdata/values, and checks each result in a subtest.
 func eachFile(t *testing.T, check func(t *testing.T, values map[string]any, objects []runtime.Object)) {
 	for name, values := range valueFiles(t) {
 		t.Run(name, func(t *testing.T) {
@@ -182,7 +182,7 @@ func policyPorts(of []networking.NetworkPolicyPort) (ports []string) {
 	return ports
 }
 
-// checkSame compares got and want, ignoring order.
+// checkSame compares two slices, ignoring order.
 func checkSame[T ~string](t *testing.T, what string, got, want []T) {
 	t.Helper()
 	got, want = slices.Clone(got), slices.Clone(want)

@@ -115,7 +115,7 @@ func publicDir(t *testing.T) string {
 	return dir
 }
 
-// mount creates the pod's volumes under root, and returns a Replacer from mount paths to real ones.
+// mount creates the pod's volumes under root, and returns a Replacer that maps container paths to host paths.
 func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.Replacer {
 	t.Helper()
 	var moved []string
@@ -157,8 +157,8 @@ func mountClaim(t *testing.T, volume, dir string, group int64) {
 	}
 }
 
-// writeFiles writes files to dir and makes dir read-only. When the test runs as root, the files belong to root, and a
-// non-nil group gets read access.
+// writeFiles writes files to dir and makes dir read-only. When the test runs as root, the files belong to root and are
+// readable by the given group, if any.
 func writeFiles(t *testing.T, dir string, files map[string][]byte, mode os.FileMode, group *int64) {
 	t.Helper()
 	own := func(file string) error { return os.Chmod(file, mode) }
@@ -251,7 +251,7 @@ func (p *pod) exec(command string, flags ...string) string {
 	return string(out)
 }
 
-// stop signals the process and returns its exit error. It is safe to call again.
+// stop signals the process, waits for it to exit and returns Wait's error. It is safe to call again.
 func (p *pod) stop(s os.Signal) error {
 	_ = p.cmd.Process.Signal(s) // the process may already have exited
 	select {

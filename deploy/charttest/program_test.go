@@ -61,7 +61,7 @@ type setting struct {
 	Value             any
 }
 
-// settingsOf returns the settings that the program derives from file and env, by name.
+// settingsOf returns the settings that parking derives from a config file and environment, keyed by name.
 func settingsOf(t *testing.T, file string, env ...string) (map[string]setting, error) {
 	t.Helper()
 	c := exec.Command(buildProgram(t), "help", "config", "--config", file, "--format", "json")
@@ -83,8 +83,8 @@ func settingsOf(t *testing.T, file string, env ...string) (map[string]setting, e
 	return settings, nil
 }
 
-// parking must accept every setting in the ConfigMap, and recognize the pods' environment variables. The live page must
-// be enabled only if livePage is set, and must listen only on loopback.
+// The program must accept every setting in the ConfigMap, and recognize the pods' environment variables. The live page
+// must be enabled only if livePage is set, and must listen only on loopback.
 func TestProgramAcceptsSettings(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		text := onlyObject[*core.ConfigMap](t, objects).Data["parking.yaml"]

@@ -7,7 +7,6 @@ import (
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 )
 
-// An invalid value must make rendering fail, with an error that names it.
 func TestInvalidValues(t *testing.T) {
 	for _, c := range []struct{ values, says string }{
 		{`replicas: 0`, "/replicas': minimum: got 0, want 1"},

@@ -14,7 +14,7 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 )
 
-// Fragments of a pod spec, as YAML. The selectors are those of a release named lot.
+// Fragments of a pod spec, as YAML. The selectors match a Helm release named "lot".
 const (
 	hostnameRule = `maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway`
 	zoneRule     = `maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway`
@@ -34,8 +34,9 @@ const (
 	defaultSpread = `{topologySpreadConstraints: [` + byHostname + `], affinity: {` + preferOtherZones + `}}`
 )
 
-// On a cluster without zones, the default zone constraint would disable the hostname constraint, so the chart replaces it
-// with an anti-affinity. It must do so only if the user has neither changed the constraints nor set a podAntiAffinity.
+// On a cluster without zones, the default zone constraint would disable the hostname constraint, so the chart uses an
+// anti-affinity for zones instead. It must do so only if the user has neither changed the constraints nor set a
+// podAntiAffinity.
 func TestSpread(t *testing.T) {
 	for _, test := range []struct {
 		name   string
@@ -187,7 +188,7 @@ func TestSpreadLeavesValuesUnchanged(t *testing.T) {
 	}
 }
 
-// renderSpread renders a release named lot and returns its pods' spread constraints and affinity as canonical YAML.
+// renderSpread renders a release named "lot" and returns its pods' spread constraints and affinity as canonical YAML.
 func renderSpread(t *testing.T, v map[string]any) string {
 	t.Helper()
 	set := onlyObject[*apps.StatefulSet](t, release{name: "lot", values: v}.objects(t))

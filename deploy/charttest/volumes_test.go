@@ -40,7 +40,8 @@ func TestVolumeClaims(t *testing.T) {
 	}
 }
 
-// Without volumes, the lot exists only in memory, so the disruption budget must keep at least one node running.
+// Without volumes, the lot exists only in memory, so the disruption budget must keep at least one pod running, unless
+// the pods join an external node.
 func TestBudgetKeepsLot(t *testing.T) {
 	for text, want := range map[string]string{
 		`replicas: 1`: "0",
@@ -80,7 +81,7 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 }
 
 // If a user reinstalls over a Raft lot's volumes but forgets "ledger: raft", no pod becomes ready, so an upgrade must be
-// allowed to correct the ledger. Once a pod is ready, the change must be refused, with advice that preserves the lot.
+// allowed to correct the ledger setting. Once a pod is ready, the change must be refused, with advice on how to keep the lot.
 func TestCorrectionOfLedger(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", values: values(t, `persistence: {enabled: true}`), cluster: config}.objects(t)...)
@@ -149,8 +150,8 @@ func TestNotesOfEarlierClaims(t *testing.T) {
 	expect("when the size of the volumes changes", true, false)
 }
 
-// Volumes are added to a running release, as docs/containers.md describes. The lot must then survive two pods crashing,
-// all pods stopping, and the loss of a volume. Every restarted pod gets a new address.
+// After volumes are added to a running release, as docs/containers.md describes, the lot must survive two pods
+// crashing, all pods stopping, and the loss of a volume. Every restarted pod gets a new address.
 func TestPodsWithVolumes(t *testing.T) {
 	needAddress(t, "127.0.0.2")
 	for _, ledger := range []string{"crdt", "raft"} {
