@@ -39,7 +39,7 @@ func (s *scriptedSession) Watch(ctx context.Context, opt repl.Options) func(func
 
 func (*scriptedSession) Complete(context.Context, string) []repl.Suggestion { return nil }
 
-// serveSession runs s and connects a client. stop shuts s down and returns Serve's error.
+// serveSession runs s and connects a client. The returned function shuts s down and returns Serve's error.
 func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	t.Helper()
 	path := filepath.Join(testkit.ShortDir(t), "larry.sock")
@@ -145,8 +145,8 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// If the client fails to write the output, the remarks or the document, Exec must return that error and the node must
-// cancel the command. The client must remain usable.
+// If any of the client's three writers (output, remarks or document) fails, Exec must return that error and the node
+// must cancel the command. The client must remain usable.
 func TestTerminalCannotWrite(t *testing.T) {
 	ended := make(chan error, 1)
 	s := &scriptedSession{exec: func(ctx context.Context, opt repl.Options, out, remarks io.Writer) error {

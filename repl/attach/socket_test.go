@@ -14,7 +14,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// listedByKernel reports whether path is in /proc/net/unix. systemd-tmpfiles deletes sockets that aren't.
+// listedByKernel reports whether path is in /proc/net/unix. Unlisted sockets get deleted by systemd-tmpfiles.
 func listedByKernel(t *testing.T, path string) bool {
 	t.Helper()
 	f, err := os.Open("/proc/net/unix")

@@ -128,7 +128,6 @@ func TestUnusableHistories(t *testing.T) {
 	}
 }
 
-// Saving must write through a symlink, not replace it.
 func TestHistoryBehindSymlink(t *testing.T) {
 	dir := t.TempDir()
 	path, elsewhere := filepath.Join(dir, "parking.history"), filepath.Join(dir, "elsewhere")

@@ -32,7 +32,7 @@ type movingHost struct {
 	ended   chan error
 }
 
-// newMovingHost starts the monitor. newAddr returns the address that the node would get after a restart.
+// newMovingHost starts the monitor. The newAddr callback returns the address that the node would get after a restart.
 func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) netip.Addr) *movingHost {
 	q := &movingHost{ended: make(chan error, 1)}
 	q.addressMonitor = &addressMonitor{
@@ -62,7 +62,7 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 	return q
 }
 
-// getsOtherAddress is a newAddr for a node without a fixed --bind address, so a restart gives it the host's new one.
+// getsOtherAddress is a newAddr callback for a node without --bind, which gets the host's new address when it restarts.
 func getsOtherAddress(*movingHost) netip.Addr { return netip.MustParseAddr("10.9.9.9") }
 
 // A service that loses its address must keep running if a restart wouldn't get it a usable one. It must report that it
@@ -170,8 +170,8 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	}
 }
 
-// "load" can resurrect vehicles that have left. The advice after a lost address must therefore suggest it only if a
-// restart could lose vehicles, and then with a caveat.
+// The "load" command can resurrect vehicles that have left. After a node loses its address, it must therefore suggest
+// "load" only if a restart could lose vehicles, and then with a caveat.
 func TestAdviceAfterLostAddress(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

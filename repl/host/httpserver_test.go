@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Idle connections that fill the server's limit must not block health probes, or cause a slow request to be dropped.
+// Even when idle connections reach the server's limit, they must not block health probes or cause a slow request to be
+// dropped.
 func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 	for _, c := range []struct{ name, request string }{
 		{"clients after one request", "GET /livez HTTP/1.1\r\nHost: larry\r\n\r\n"},

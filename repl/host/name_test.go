@@ -18,8 +18,8 @@ import (
 	"parking/repl/settings"
 )
 
-// Lots that a node may find in --data. A foreign lot belongs to another cluster. A fallback lot was created after an
-// earlier start skipped another lot.
+// Stored lots that a node may find in --data. A foreign lot belongs to another cluster. A fallback lot is one that a
+// node created after skipping another stored lot.
 var (
 	larrysLot      = storedLot{name: "larry", cluster: "ours"}
 	garysLot       = storedLot{name: "gary", cluster: "ours"}
@@ -30,7 +30,7 @@ var (
 )
 
 // RunUnderFreeName must try the next name if a name is taken or its stored lot can't be opened. It must never start an
-// empty lot in place of a damaged one.
+// empty lot in place of a damaged one. A script must also fail if the default name's lot is foreign.
 func TestFreeNameRetries(t *testing.T) {
 	errOther := errors.New("something else")
 	errLot := refusedLotError{errors.New("bad lot")}
@@ -38,7 +38,7 @@ func TestFreeNameRetries(t *testing.T) {
 	tests := map[string]struct {
 		lots    []storedLot
 		flags   []string
-		results []error  // returned by the attempts in turn; any further attempt succeeds
+		results []error  // each attempt's result, in order; any further attempt succeeds
 		want    []string // the names tried and notes printed, in order; * means HasSkippedLot was set
 		wantErr error
 	}{
@@ -170,7 +170,7 @@ func TestFreeNameWithUnreachableJoin(t *testing.T) {
 func TestFreeNameTriesAgainAfterWaiting(t *testing.T) {
 	t.Parallel()
 	s := unnamedSettings(t, nil, "--join", reservedAt(t, "127.0.0.1"))
-	dropJoin := func(string) { s.Join = nil } // called for the retry note, so the second attempt needs no --join node
+	dropJoin := func(string) { s.Join = nil } // runs when the retry is announced, so the second attempt has no --join
 	errRan := errors.New("the node ran")
 	err := RunUnderFreeName(t.Context(), s, dropJoin, func(func(string)) error { return errRan })
 	if !errors.Is(err, errRan) || s.Join != nil || s.Name != "larry" {
@@ -218,7 +218,8 @@ func (l storedLot) create(t *testing.T, parent string) {
 	}
 }
 
-// unnamedSettings returns settings for a node in cluster "ours" with no --sname, and with lots stored in --data.
+// unnamedSettings returns settings for a node in cluster "ours" with no --sname, and creates the given lots in its
+// --data directory.
 func unnamedSettings(t *testing.T, lots []storedLot, args ...string) *settings.Settings {
 	t.Helper()
 	data := t.TempDir()

@@ -19,7 +19,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// startingNode is a fake node whose WaitsFor returns reason until readyAt.
+// startingNode is a fake node that reports a reason for waiting until the time readyAt.
 type startingNode struct {
 	readyAt time.Time
 	reason  func() string

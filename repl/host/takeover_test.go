@@ -42,7 +42,7 @@ func newKeeperTest(t *testing.T) keeperTest {
 	return keeperTest{t, testkit.ShortDir(t)}
 }
 
-// start registers a fake node, which counts as running until end is called.
+// start registers a fake node, which counts as running until the returned function is called.
 func (t keeperTest) start(name, cluster string) (k *pageKeeper, end func()) {
 	t.Helper()
 	id := discover.ID{Name: name, Cluster: cluster, Fingerprint: "0123456789abcdef"}
@@ -60,7 +60,8 @@ func (t keeperTest) start(name, cluster string) (k *pageKeeper, end func()) {
 	}, slog.New(slog.DiscardHandler)}, func() { _ = r.Release() }
 }
 
-// reservedAt returns ip with a port reserved for this test, so that no other process takes it while nothing is listening.
+// reservedAt returns ip:port, with a port reserved for this test so that no other process takes it while nothing is
+// listening.
 func reservedAt(t testing.TB, ip string) string {
 	t.Helper()
 	return net.JoinHostPort(ip, strconv.Itoa(testkit.ReservePorts(t)))
@@ -78,7 +79,8 @@ func (t keeperTest) serve(k *pageKeeper) (p *PageServer, stop func()) {
 	return p, t.run(func(ctx context.Context) { _ = k.serve(ctx, p, false) })
 }
 
-// run calls f in a goroutine. stop, which also runs at cleanup, cancels f's context and waits for it.
+// run calls f in a goroutine. The returned function, which also runs at cleanup, cancels f's context and waits for f to
+// return.
 func (t keeperTest) run(f func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -204,7 +206,7 @@ func TestTicketsMoveWithPage(t *testing.T) {
 }
 
 // standIn serves a page on ip as if k had taken it over. It returns once the page's record is visible to other nodes.
-// ended is closed when k gives up the port.
+// The returned channel is closed when k gives up the port.
 func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ended <-chan struct{}) {
 	t.Helper()
 	l, err := net.Listen("tcp", reservedAt(t, ip))
@@ -217,8 +219,8 @@ func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ende
 	return portOf(p), done
 }
 
-// A restarted node must reclaim its page's port and key from the stand-in, even if its address is spelt differently or
-// changes to or from a wildcard.
+// A restarted node must reclaim its page's port and key from the node that took over, even if its address is spelt
+// differently or changes to or from a wildcard.
 func TestNodeReturnsWithAnySpelling(t *testing.T) {
 	for _, c := range []struct{ before, after string }{
 		{"0.0.0.0", "0.0.0.0"}, {"0.0.0.0", "::"}, {"::", "0.0.0.0"}, {"0.0.0.0", "127.0.0.1"}, {"127.0.0.1", "0.0.0.0"},
@@ -312,7 +314,6 @@ func TestStandInStays(t *testing.T) {
 	}
 }
 
-// A starting node must not take a page from the live node that owns it.
 func TestPageOfLiveNodeStays(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// If the default port is in use, ListenUI must find a free one, even after maxPortAttempts ports are taken. If a port
-// that the user chose is in use, it must fail.
+// If the default port is in use, ListenUI must find a free one, even if maxPortAttempts ports are taken. If the user
+// chose the busy port explicitly, ListenUI must fail.
 func TestListenUIFindsFreePort(t *testing.T) {
 	first, err := ListenUI(netip.MustParseAddrPort("127.0.0.1:0"), false)
 	if err != nil {
