@@ -21,7 +21,7 @@ import (
 // These tests count allocations on the hot paths of whole nodes, with a history and a subscriber attached as in the real
 // program. The limits are set so that one extra allocation per change fails the test (under Raft, one extra on every node).
 
-// batch is how many changes are sent together under load.
+// batch is the number of changes sent together under load.
 const batch = 256
 
 // inNodes runs f against a simulated cluster of count ready nodes.
@@ -52,8 +52,8 @@ func inNodes(t *testing.T, ledger string, count int, f func(*testing.T, []*node.
 	})
 }
 
-// batches preallocates one batch of size movements per run of testkit.CheckAllocs, so that next can return a fresh
-// batch without allocating.
+// batches preallocates a batch of the given size for each run of testkit.CheckAllocs, so that next can return fresh
+// movements without allocating.
 func batches(size int) (next func() []lot.Movement) {
 	var all []lot.Movement
 	for i := range size * testkit.AllocRuns {
@@ -116,7 +116,7 @@ func enter(d *crdt.Document, moves []lot.Movement) []crdt.Mutation {
 func TestAllocationsOfPull(t *testing.T) {
 	const size = 8 * batch
 	inNodes(t, node.Ledger, 2, func(t *testing.T, nodes []*node.Node) {
-		replica.Connect(nodes[0].Replica, nil) // disable pushes
+		replica.Connect(nodes[0].Replica, nil) // disable pushes, so that the changes arrive only by pull
 		next := batches(size)
 		testkit.CheckAllocs(t, 0.9, size, func() {
 			nodes[0].Replica.Update(func(d *crdt.Document) []crdt.Mutation { return enter(d, next()) })

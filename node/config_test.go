@@ -158,8 +158,8 @@ func TestInvalidConfigClosesNetworkAndSparesData(t *testing.T) {
 	}
 }
 
-// The incarnation is part of every change ID, so two runs of a node must get different ones unless Config.Rand has the
-// same seed.
+// Two runs of a node must get different incarnations unless Config.Rand has the same seed, because every change ID
+// includes the incarnation.
 func TestIncarnationRepeatsOnlyWithSeed(t *testing.T) {
 	for name, incarnation := range map[string]func(*rand.Rand) (uint64, error){
 		"node": func(r *rand.Rand) (uint64, error) {

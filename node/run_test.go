@@ -82,7 +82,7 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 	}
 }
 
-// A subscription ends before Done is closed, but Err must already be set by then.
+// When startup fails, subscriptions end before Done is closed. Err must be set by the time they end.
 func TestFailedStartEndsEventsAndClosesDone(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
@@ -224,8 +224,8 @@ func TestCatchUpWhileJoining(t *testing.T) {
 	})
 }
 
-// awaitChange waits until holds returns true, rechecking it each time Changed fires. It fails the test after a minute
-// without a change.
+// awaitChange waits until the condition is true, rechecking it each time Changed fires. It fails the test after a
+// minute without a change.
 func awaitChange(t *testing.T, n *node.Node, what string, holds func() bool) {
 	t.Helper()
 	for changed := n.Changed(); !holds(); changed = n.Changed() {
@@ -252,7 +252,7 @@ func TestChangedFiresAtReady(t *testing.T) {
 }
 
 // Changed must fire when a local gate starts. Under Raft it also fires when the node's claim to the gate is applied,
-// but the gate isn't running yet at that point.
+// but that is too early, since the gate isn't running yet.
 func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		start := func(name string, port int, join ...string) *node.Node {

@@ -2,7 +2,7 @@ package cookie
 
 import "testing"
 
-// ParseIdentity is re-exported here for outside programs. Nothing else in this module calls the alias.
+// ParseIdentity is re-exported for outside programs, and only this test calls it through this package.
 func TestParseIdentity(t *testing.T) {
 	want := Identity{Cluster: "parking", Name: "larry", Incarnation: 7}
 	if got, err := ParseIdentity(want.String()); got != want || err != nil {

@@ -171,8 +171,8 @@ func TestLoadFileOfAnotherUser(t *testing.T) {
 	}
 }
 
-// Load's error must suggest removing an invalid cookie file. Read and Replace must not, because they wouldn't create a
-// new one.
+// If the cookie file is invalid, Load's error must suggest removing it. Errors from Read and Replace must not, because
+// only Load would create a new file.
 func TestAdviceToRemoveFile(t *testing.T) {
 	for _, text := range []string{"", strings.Repeat("x", MaxLen+1)} {
 		path := filepath.Join(t.TempDir(), "cookie")

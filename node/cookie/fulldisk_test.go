@@ -35,7 +35,7 @@ func TestNewCookieWithoutSync(t *testing.T) {
 	})
 }
 
-// If an in-place overwrite, as used for mounted files, fails partway, the old cookie must be restored.
+// Mounted cookie files are overwritten in place. If that fails partway, the old cookie must be restored.
 func TestOverwriteRestoresCookie(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) { // runs in a child process, because RLIMIT_FSIZE is process-wide
 		path := d.Dir + "/cookie"

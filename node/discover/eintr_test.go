@@ -36,7 +36,7 @@ func TestInterruptedCalls(t *testing.T) {
 	})
 }
 
-// ReplaceFile must succeed even if close fails with EINTR, as it can on CIFS and FUSE, which flush a file on close.
+// CIFS and FUSE flush a file on close, so close can fail with EINTR. ReplaceFile must still succeed.
 func TestInterruptedClose(t *testing.T) {
 	fault := fulldisk.Fault{Calls: []string{"close"}, Error: "EINTR", When: "1", Files: []string{"larry.tmp"}}
 	fulldisk.Inject(t, fault, func(dir string) {

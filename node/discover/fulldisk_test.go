@@ -14,7 +14,7 @@ import (
 func TestEntryOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "larry.json", func(path string) error {
 		if err := ReplaceFile(path, path+".tmp", []byte("{}")); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path, which real callers add
+			return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path in the error; real callers add it too
 		}
 		return nil
 	}, fulldisk.Close, fulldisk.Rename)

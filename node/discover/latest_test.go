@@ -12,10 +12,10 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// When there are more than maxPorts port files, List must remove the oldest.
+// Port files record the ports that dead nodes last used. When there are more than maxPorts, List must remove the oldest.
 func TestListKeepsLatestPorts(t *testing.T) {
 	dir := testkit.ShortDir(t)
-	reserve(t, dir, id("larry")) // creates the directory
+	reserve(t, dir, id("larry")) // called only to create the directory
 	const extra = 20
 	node := func(i int) paths { return pathsOf(dir, id(fmt.Sprintf("node-%d", i)).fileStem()) }
 	now := time.Now()
@@ -40,7 +40,6 @@ func TestListKeepsLatestPorts(t *testing.T) {
 	}
 }
 
-// A node must publish only its last maxRetired retired cookies.
 func TestEntryHasLatestRetiredCookies(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")

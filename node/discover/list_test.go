@@ -70,7 +70,7 @@ func TestNodeKilledBeforePublish(t *testing.T) {
 		t.Errorf("files while it starts: %q, want its lock", got)
 	}
 	larry.kill()
-	// An empty lock file is what a node leaves if it is killed before writing its PID.
+	// Simulate a node that was killed before writing its PID to its lock file.
 	if err := os.WriteFile(pathsOf(dir, id("moe").fileStem()).lock, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

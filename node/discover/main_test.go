@@ -81,8 +81,8 @@ type process struct {
 	out *bufio.Reader
 }
 
-// start runs a child in the given role, and kills it when the test ends. If gate isn't nil, the child first waits for
-// EOF on it.
+// start runs a child process in the given role, and kills it when the test ends. If the gate argument isn't nil, the
+// child first waits for EOF on that pipe.
 func start(t *testing.T, gate *os.File, role, dir, name string) process {
 	t.Helper()
 	running, hold, err := os.Pipe()

@@ -9,7 +9,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A note must last until it is removed or its process has exited. Unrelated files in the directory must be ignored.
+// A note about a process must last until it is removed or that process exits. Unrelated files in the directory must be
+// ignored.
 func TestNotes(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	r, err := ReserveName(dir, ID{Name: "larry", Cluster: "parking", Fingerprint: "0123456789abcdef"})
@@ -42,7 +43,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// Even if List doesn't know a process, a note about it must be kept for as long as its PID is in use.
+// A note about a process must be kept while its PID is in use, even if List doesn't report that process.
 func TestNoteOfUnlistedProcess(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	const exists, exited = "0000000000000001-pause", "0000000000000002-pause"

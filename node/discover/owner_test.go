@@ -24,7 +24,7 @@ func dirWithMode(t *testing.T, mode fs.FileMode) string {
 	return dir
 }
 
-// giveAway chowns a file to stranger, or skips the test if it can't.
+// giveAway makes another user own the file, or skips the test if it can't.
 func giveAway(t *testing.T, path string) {
 	t.Helper()
 	testkit.GiveAway(t, path, stranger, -1)

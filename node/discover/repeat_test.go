@@ -70,8 +70,8 @@ func TestCookieChangesAgainAndAgain(t *testing.T) {
 	}
 }
 
-// A failed cookie change must leave the node listed under the old cookie. The name must stay free under the new one, so
-// that a retry can succeed.
+// A failed cookie change must leave the node listed under the old cookie. Its name must stay free under the new cookie,
+// so that a retry can succeed.
 func TestFailedChangeOfCookie(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")

@@ -148,7 +148,7 @@ func TestTwentyProcessesClaimOneName(t *testing.T) {
 		all = append(all, start(t, gate, "node", dir, "larry"))
 	}
 	gate.Close()
-	open.Close() // EOF lets all the processes start at the same moment
+	open.Close() // EOF releases all the processes together
 	results := make(map[string]int)
 	for _, p := range all {
 		results[p.readLine(t)]++

@@ -18,8 +18,8 @@ import (
 
 var seedFlag = flag.Uint64("seed", 0, "the seed of TestCrashes; 0: see testkit.Seed")
 
-// numberRecord encodes the counter that these tests store. A '+' record holds the next value and a '=' record is a
-// snapshot. Padding varies the size.
+// numberRecord encodes the counter that these tests store. A record of kind '+' holds the next value, and one of kind
+// '=' is a snapshot. Records are padded to varying sizes.
 func numberRecord(kind byte, n int) Record {
 	return Record{kind, fmt.Appendf(nil, "%d %s", n, strings.Repeat("x", n*37%700))}
 }
@@ -48,7 +48,7 @@ func mustOpen(t *testing.T, fs FS) (*Journal, int) {
 
 func compact(j *Journal, count int) { j.Compact(slices.Values([]Record{numberRecord('=', count)})) }
 
-// fill appends the numbers first through last, syncing after each.
+// fill appends one record for each number in the inclusive range, syncing after each.
 func fill(t *testing.T, j *Journal, first, last int) {
 	t.Helper()
 	for n := first; n <= last; n++ {
@@ -58,8 +58,8 @@ func fill(t *testing.T, j *Journal, first, last int) {
 	}
 }
 
-// After a kill, a power cut or a failed sync, the next process must recover every record that an earlier one synced or
-// read. After a kill, it must recover the unsynced records too.
+// After a kill, a power cut or a failed sync, the next process must recover every record that an earlier process synced
+// or read. After a kill, it must recover the unsynced records too.
 func TestCrashes(t *testing.T) {
 	seed := testkit.SeedFrom(t, *seedFlag)
 	t.Logf("-seed=%d", seed)
@@ -72,8 +72,8 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
-// runUntilCrash opens the journal, checks that its counter is at least wanted, and uses it until a crash at a random
-// sync. It returns the disk after the crash, and the lowest count that the next process may recover.
+// runUntilCrash opens the journal, checks that the counter has reached the wanted value, and uses the journal until it
+// crashes at a random sync. It returns the disk after the crash, and the lowest count that the next process may recover.
 func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Memory, nextWanted int) {
 	var mu sync.Mutex // guards variables shared with the snapshot goroutine
 	syncs, kind, cut := 1+r.IntN(25), r.IntN(3), rand.New(rand.NewPCG(r.Uint64(), 0))
@@ -102,7 +102,7 @@ func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Me
 		t.Fatalf("the count is %d, want at least %d: %v", count, wanted, err)
 	}
 	isSynced := true // Open syncs the records it recovers
-	// goOn records the latest appended and synced counts, and returns false once the crash has happened.
+	// goOn saves the latest appended and synced counts, and returns false once the crash has happened.
 	goOn := func() bool {
 		mu.Lock()
 		defer mu.Unlock()

@@ -25,8 +25,8 @@ func TestHangingSync(t *testing.T) {
 	})
 }
 
-// Compact syncs the disk before it starts a new segment. A concurrent Append must not block on that, and its record
-// must be written once the segment is ready.
+// Compact syncs the disk before it starts a new segment. A concurrent Append must not wait for that sync, and its
+// record must be written once the segment is ready.
 func TestAppendDuringCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
@@ -55,13 +55,13 @@ func (f frozenFile) writeDirectly(b []byte, offset int64) (int, error) {
 	return f.WriteAt(b, offset)
 }
 
-// With AwaitsWrites, a hung write must call OnStall and time out, like a hung sync. If the write completes later, it
-// must store the original record, even though another Append has been called since.
+// With AwaitsWrites set, a hung write must trigger OnStall and time out, like a hung sync. If the write completes
+// later, it must store the original record, even though another Append has been called since.
 func TestHangingWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := new(Memory)
 		j, _ := mustOpen(t, fs)
-		fill(t, j, 1, 18) // the next two records are small enough to share Append's buffer
+		fill(t, j, 1, 18) // stop at 18, since records 19 and 20 are small enough to share Append's buffer
 		var warned time.Duration
 		j.AwaitsWrites, j.file, j.OnStall = true, frozenFile{j.file}, func(d time.Duration) { warned = d }
 		began := time.Now()

@@ -14,7 +14,7 @@ import (
 func TestAdvertisedAddr(t *testing.T) {
 	for _, c := range []struct {
 		name       string
-		interfaces string // NAME=ADDRESS; prefix "-" marks an interface with no carrier, "~" a tunnel
+		interfaces string // NAME=ADDRESS pairs; a leading "-" means no carrier, and a leading "~" a tunnel
 		source     string // source address of the default route
 		want       string // ends in "?" if ChooseAddr must report that it guessed
 	}{

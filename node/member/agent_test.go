@@ -166,7 +166,7 @@ func inPair(t *testing.T, key []byte, f func([]*member.Agent)) {
 	})
 }
 
-// newAgent starts agent-i on port 7000+i, and closes it when the test ends.
+// newAgent starts the ith agent, on port 7000+i, and closes it when the test ends.
 func newAgent(t *testing.T, network *simnet.Network, i int, key []byte) *member.Agent {
 	host, err := network.Host("10.0.0.1", 7000+i)
 	if err != nil {

@@ -28,7 +28,7 @@ const (
 	baselineEventSize = 30                    // in bytes; about the size of one change to the lot
 	baselinePeriod    = 10 * time.Millisecond // time between events
 	baselineWarmUp    = time.Second
-	baselineDrain     = 3 * time.Second // how long the last event gets to reach all nodes
+	baselineDrain     = 3 * time.Second // the time allowed for the last event to reach all nodes
 )
 
 // BenchmarkBaseline compares parking's agent with plain Serf, at its LAN defaults and at its best gossip interval. It takes
@@ -191,7 +191,7 @@ type baselineNode struct {
 	broadcast func(payload []byte) error
 }
 
-// A baselineStarter starts a node that passes each event to receive, and stops it at the end of the benchmark.
+// A baselineStarter starts a node that calls receive for each event. The node is stopped when the benchmark ends.
 type baselineStarter func(b *testing.B, name string, receive func(payload []byte)) baselineNode
 
 func startParking(b *testing.B, name string, receive func([]byte)) baselineNode {

@@ -48,7 +48,7 @@ func newCrowd(t *testing.T, network *simnet.Network, size int) *crowd {
 	return c
 }
 
-// broadcast has the agents take turns sending count events, sleeping for gap before each. It returns the last payload.
+// broadcast has the agents take turns sending count events, with the given gap before each. It returns the last payload.
 func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	for range count {
 		time.Sleep(gap)
@@ -61,8 +61,8 @@ func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	return payload
 }
 
-// Only in a large, busy cluster may an event be sent directly to each member instead of being gossiped. It must then
-// reach everyone in one hop, and each member must relay it twice in gossip rounds.
+// Events must be sent directly to each member, instead of being gossiped, only when the cluster is large and busy. A
+// direct event must reach everyone in one hop, and each member must relay it twice in gossip rounds.
 func TestDirectEvents(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -154,14 +154,14 @@ func TestDeathInBusyCluster(t *testing.T) {
 		for _, a := range crowd.agents {
 			informed += len(a.Deaths())
 		}
-		if informed < 9 { // gossip may miss a member
+		if informed < 9 { // allow for one member that gossip misses
 			t.Errorf("%d of 10 members have the report", informed)
 		}
 	})
 }
 
-// An agent must send its own event without waiting for a gossip round, even if Serf has queued a join message, which
-// takes priority.
+// An agent must send its own event without waiting for a gossip round, even if Serf has a higher-priority join message
+// queued.
 func TestEventBehindIntents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -73,7 +73,7 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 		if err := agents[1].Broadcast(event); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Second) // too short for push/pulls to spread the event to every node
+		time.Sleep(time.Second) // too brief for push/pulls to spread the event, so gossip has to
 		for i, a := range agents {
 			select {
 			case got := <-a.Events():

@@ -129,7 +129,6 @@ func (q queuedMessage) Invalidates(memberlist.Broadcast) bool { return false }
 func (q queuedMessage) Message() []byte                       { return []byte(q) }
 func (q queuedMessage) Finished()                             {}
 
-// send queues a message and wakes the gossiper.
 func (g *group) send(text string) {
 	g.queue.QueueBroadcast(queuedMessage(text))
 	g.SendSoon([]byte(text))
@@ -181,8 +180,8 @@ func TestNewMessage(t *testing.T) {
 	}
 }
 
-// Serf delivers an event locally, which wakes the gossiper, before queueing it for relay. However long the gap, the
-// gossiper must send the event as soon as it is queued.
+// Serf delivers an event locally, which wakes the gossiper, before queueing it for relay. However long Serf takes to
+// queue the event, the gossiper must then send it immediately.
 func TestReportBeforeMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.NotifyMsg([]byte("news"))
@@ -205,7 +204,7 @@ func TestReportWithoutMessage(t *testing.T) {
 	})
 }
 
-// Peers must be chosen at random for each message, so that every member gets some directly.
+// Peers must be chosen at random for each message, so that every member gets some messages first-hand.
 func TestRandomMembers(t *testing.T) {
 	inGroup(t, 2*member.Fanout, member.Fanout, func(g *group) {
 		received := make(map[string]bool)
@@ -237,8 +236,8 @@ func TestBurstInterval(t *testing.T) {
 	})
 }
 
-// A direct event is one that its author sends to every member. The gossiper must not relay it, or pause for
-// BurstInterval afterwards.
+// A direct event is one that its author sends to every member. The gossiper must leave it out of bursts, and must not
+// pause for BurstInterval afterwards.
 func TestNoPauseAfterDirectEvent(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.send("\x03\x84\xa2CC\xc3 direct")
@@ -322,7 +321,7 @@ func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 		network := simnet.New(1, hop)
 		var agents []*member.Agent
 		var hosts []*simnet.Host
-		for i := range 5 { // few enough for one burst to reach them all
+		for i := range 5 { // few enough nodes for one burst to reach them all
 			host, err := network.Host("10.0.0.1", 7000+i)
 			if err != nil {
 				t.Fatal(err)

@@ -143,8 +143,8 @@ func TestSerfLogsLevels(t *testing.T) {
 	})
 }
 
-// Earlier releases use plain Serf. It must deliver events that were sent directly rather than gossiped, however far its
-// Lamport clock has advanced, and preserve the coalesce flag that marks them.
+// Earlier releases use plain Serf, which must deliver events that were sent directly rather than gossiped, however far
+// its Lamport clock has advanced. It must also preserve the coalesce flag that marks them.
 func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -178,8 +178,8 @@ func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 			}
 			return last
 		}
-		// The first batch makes the cluster busy. Until then, events are gossiped, and a writer that misses one reuses
-		// its Lamport time. In the second batch, every event must advance the clock.
+		// The first batch makes the cluster busy. Until then, events are gossiped, and a writer that misses an event
+		// may reuse that event's Lamport time. In the second batch, every event must advance the clock.
 		before := lastDelivered(100)
 		after := lastDelivered(100)
 		if ticks := after.LTime - before.LTime; ticks != 100 {

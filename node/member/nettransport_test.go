@@ -22,7 +22,7 @@ import (
 // timeout bounds waits for things that should happen immediately.
 const timeout = 10 * time.Second
 
-// listen returns a transport on real sockets, and its address. It is shut down when the test ends.
+// listen returns a transport on real sockets, and its address. The transport is shut down when the test ends.
 func listen(t *testing.T, ip net.IP) (h member.Transport, addr string) {
 	t.Helper()
 	h, err := member.Listen(ip, 0, slog.New(slog.DiscardHandler))
@@ -222,7 +222,7 @@ func stacks(function string) (found []string) {
 	return found
 }
 
-// awaitBlocked waits until the goroutine running function is blocked on a channel.
+// awaitBlocked waits until the goroutine that runs the named function is blocked on a channel.
 func awaitBlocked(t *testing.T, function string) {
 	t.Helper()
 	var last []string

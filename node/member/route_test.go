@@ -68,7 +68,7 @@ func TestHopsAlongChain(t *testing.T) {
 	}
 }
 
-// A route stamp may be appended only to changes to the lot, and only if the packet has room.
+// Only messages that carry a change to the lot may get a route stamp, and only if the packet has room.
 func TestStampsFit(t *testing.T) {
 	change, other := userEventMessage(t, lotEvent, "change"), userEventMessage(t, deathEvent, "death")
 	const overhead = 3
@@ -104,7 +104,6 @@ func TestStampsFit(t *testing.T) {
 	}
 }
 
-// The tracker must keep exactly the latest maxRoutes routes.
 func TestLatestRoutesAreRemembered(t *testing.T) {
 	r := newRelay("larry")
 	has := func(i int) bool {

@@ -104,7 +104,7 @@ func TestEachNodeDerivesOnce(t *testing.T) {
 	})
 }
 
-// The result must report whether each node switched to the new cookie and whether the node saved it.
+// A rotation's result must report whether each node switched to the new cookie, and whether it saved that cookie.
 func TestResultOfEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, deaf := startControllers(t, "gary", "larry", "moe")
@@ -246,7 +246,7 @@ func TestEachRefusalOfRotation(t *testing.T) {
 	}
 }
 
-// A rotation step that this version doesn't know, as a newer one might send, must be refused without changing the cookie.
+// An unknown rotation step, such as a newer version might send, must be refused without changing the cookie.
 func TestUnknownStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")
@@ -284,7 +284,7 @@ func TestCoordinatorIsKnown(t *testing.T) {
 	})
 }
 
-// A node must tell its user about a rotation that another node started, and whether the new cookie was saved.
+// When another node rotates the cookie, this node must notify its user and report whether the new cookie was saved.
 func TestRotationIsAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, _, _ := startControllers(t, "gary")

@@ -85,7 +85,7 @@ func startControllers(t *testing.T, names ...string) (nodes []*Controller, store
 	return nodes, stores, deaf
 }
 
-// checkCookie fails the test unless every node accepts this cookie and no other.
+// checkCookie fails the test unless every node accepts the given cookie and no other.
 func checkCookie(t *testing.T, nodes []*Controller, text string) {
 	t.Helper()
 	keys, err := quickKeys(text)

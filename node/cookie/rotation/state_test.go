@@ -270,8 +270,8 @@ type fakeCoordinator struct {
 	rotation uint64
 	next     string
 	former   string
-	step     inputKind // step being sent; tick means not started
-	pending  []int     // nodes yet to be sent the current step
+	step     inputKind // the step being sent, or tick before the rotation starts
+	pending  []int     // nodes still waiting for the current step
 	failed   bool      // some node didn't confirm staging
 }
 

@@ -126,7 +126,7 @@ func (l *lab) certify(name string, incarnation uint64) peer.Credentials {
 	return c
 }
 
-// start starts a fake peer at 10.0.0.<at>.
+// start runs a fake peer. The last argument is the final octet of its IP address.
 func (l *lab) start(name string, incarnation, at uint64) *process {
 	l.t.Helper()
 	host, err := l.network.Host(fmt.Sprintf("10.0.0.%d", at), 7000)

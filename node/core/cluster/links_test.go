@@ -144,7 +144,7 @@ func TestCallsDuringRenew(t *testing.T) {
 	})
 }
 
-// If a different incarnation answers at a member's address, the incarnation in the member list must be marked as failed.
+// If a different incarnation answers at a member's address, the listed incarnation must be marked as failed.
 func TestNewProcessAtAddress(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 7, 2)
@@ -251,8 +251,8 @@ func TestDeathsInLargeCluster(t *testing.T) {
 	})
 }
 
-// A node must believe a death report only if the report names the current incarnation, and that process refuses this
-// node's connections too.
+// A node must believe a death report only if it names the member's current incarnation, and the node's own connection
+// to that member is refused.
 func TestReportedDeaths(t *testing.T) {
 	inLab(t, func(l *lab) {
 		ctx, cancel := context.WithCancel(l.ctx)

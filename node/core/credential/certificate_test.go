@@ -31,7 +31,7 @@ func certify(t testing.TB, k *Keys, id Identity) *Certificate {
 	return cert
 }
 
-// nodeCertificate returns a certificate signed by secretKeys(t, fill).
+// nodeCertificate returns a signed certificate. Certificates with the same fill share a cookie.
 func nodeCertificate(t testing.TB, fill byte, cluster, name string) *Certificate {
 	t.Helper()
 	return certify(t, secretKeys(t, fill), Identity{Cluster: cluster, Name: name, Incarnation: 7})
@@ -165,8 +165,7 @@ func TestRefusalByAcceptor(t *testing.T) {
 	}
 }
 
-// forge returns a certificate with the given URIs, even ones that Certify would never issue. It is signed by
-// secretKeys(t, 1).
+// forge returns a certificate with the given URIs, even ones that Certify would never issue. It is signed with cookie 1.
 func forge(t *testing.T, uris ...string) *Certificate {
 	t.Helper()
 	k := secretKeys(t, 1)

@@ -11,7 +11,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// secretKeys returns keys derived from a secret that consists of the byte fill, repeated.
+// secretKeys returns deterministic keys. Each value of fill stands for a different cookie.
 func secretKeys(t testing.TB, fill byte) *Keys {
 	t.Helper()
 	k, err := FromSecret(bytes.Repeat([]byte{fill}, SecretSize))

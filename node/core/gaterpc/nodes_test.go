@@ -84,7 +84,7 @@ func (n *gateNode) Merge(ms []crdt.Mutation, d replica.Delivery) error {
 	return n.ledger.Merge(ms, d)
 }
 
-// calls serves a node's RPCs. If the node's fakeAnswer is set, it supplies the replies to gate calls.
+// The calls type serves a node's RPCs. If the node has a fakeAnswer, that function supplies the replies to gate calls.
 type calls struct {
 	wireconnect.UnimplementedPeerHandler
 	Server
@@ -182,7 +182,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 			})
 		}
 		defer running.Wait()
-		defer stop() // even after t.Fatal, because synctest waits for every goroutine
+		defer stop() // must run even after t.Fatal, because synctest waits for every goroutine
 		gary, harry, larry := nodes["gary"], nodes["harry"], nodes["larry"]
 		_, _ = gary.ledger.Record(ctx, lot.Request{Settings: []lot.Setting{{Name: "gates", Value: gateCount, Initial: true}, {Name: "spaces", Value: 3, Initial: true}}})
 		for g := lot.GateID(1); g <= gateCount; g++ {
@@ -341,8 +341,8 @@ func TestGatesMoveBetweenOtherNodes(t *testing.T) {
 	})
 }
 
-// A node must refuse to take over a gate, and say why, if it isn't ready, can't catch up with the current owner, or the
-// gate doesn't exist. The gate must keep running on that owner, and a later handover must succeed.
+// A node must refuse to take over a gate, and say why, if it isn't ready, if it can't catch up with the current owner,
+// or if the gate doesn't exist. The gate must keep running on that owner, and a later handover must succeed.
 func TestNodeRefusesToTakeGate(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		for round := range 2 {

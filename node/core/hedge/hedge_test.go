@@ -24,7 +24,7 @@ func TestFirst(t *testing.T) {
 	for _, c := range []struct {
 		what  string
 		tries []try
-		want  string // the winner's index or the errors, when First returned, and when each try started
+		want  string // the winner's index (or the errors), the time First took, and each try's start time
 	}{
 		{"one answers", []try{{after: 2 * time.Second}}, "0 after 2s; started 0s"},
 		{"the first is quick", []try{{after: 50 * time.Millisecond}, {}}, "0 after 50ms; started 0s"},

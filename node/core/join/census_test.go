@@ -11,8 +11,8 @@ import (
 )
 
 // If a node starts alone and then meets a member that may hold the lot's data, it must not be ready until it has pulled
-// from that member. A member that started by joining this node is exempt. The nodes here don't serve the census RPC
-// (Count), like those of version 0.3.0.
+// from that member. It needn't wait for a member that started by joining it. Like version 0.3.0, these nodes don't
+// serve the census RPC (Count).
 func TestLoneNodeAwaitsLot(t *testing.T) {
 	for _, isFounder := range []bool{true, false} {
 		inLab(t, func(l *lab) {
@@ -54,8 +54,8 @@ func TestStartBesideSlowMember(t *testing.T) {
 	})
 }
 
-// A starting node must not offer its empty replica to others as the lot's data until it has pulled from a peer. Even
-// so, two nodes that start together must not wait for each other.
+// Until a starting node has pulled from a peer, it must not claim to hold the lot's data. Even so, two nodes that start
+// together must not wait for each other.
 func TestNodesThatStartTogether(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, gary := l.start("larry", 1, nil), l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })

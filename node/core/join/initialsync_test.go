@@ -94,8 +94,8 @@ func TestJoinWithSharedLog(t *testing.T) {
 	}
 }
 
-// When clusters merge, a node can learn of a gate claim before it learns of the claimant. Here zed must add larry to
-// its members before it resumes running gates, or it would think that larry's gate had no owner.
+// When clusters merge, a node can learn of a gate claim before it learns of the claimant. Here zed must list larry as a
+// member before it finishes joining, or it would think that larry's gate had no owner.
 func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry, zed := l.found("larry", 1), l.found("zed", 3)

@@ -141,7 +141,6 @@ func TestJoinFailsAtFirst(t *testing.T) {
 	}
 }
 
-// A node must refuse a joiner for each of the reasons below, and otherwise let it join.
 func TestHello(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -241,7 +240,7 @@ func TestJoinAfterRotation(t *testing.T) {
 	})
 }
 
-// set fakes a cookie rotation by the named node, or ends it if the name is empty.
+// set fakes a cookie rotation coordinated by the named node. An empty name ends the rotation.
 func (n *node) set(rotating string) { n.lab.set(func() { n.rotating = rotating }) }
 
 // When a host name resolves to several addresses, a node must try each, its own IP version first, and report the most

@@ -58,7 +58,7 @@ type node struct {
 	behind   bool                     // PullChanges reports that a full state is needed
 	digest   []byte                   // if set, overrides the reply to Digest
 	isInSync bool                     // if unset, Hello replies with a wrong digest to force a pull
-	isDeaf   bool                     // no Join, by any node, updates this node's member list
+	isDeaf   bool                     // Join never updates this node's member list, whoever calls it
 	lag      time.Duration            // how long Hello takes
 	rotating string
 	log      []string // calls made to the fakes; see takeLog
@@ -213,8 +213,8 @@ func inLab(t *testing.T, f func(l *lab)) {
 // addr returns a simulated node's address. It is a loopback address, so that tests never look up a route to another host.
 func addr(id uint64) string { return fmt.Sprintf("127.0.0.%d:7000", id) }
 
-// start starts a node that serves RPCs but hasn't tried to join. The number at is both its incarnation and the last
-// octet of its address. If change isn't nil, it edits the Config.
+// start starts a node that serves RPCs but hasn't tried to join. The numeric argument is both its incarnation and the
+// last octet of its address. The optional callback edits its Config.
 func (l *lab) start(name string, at uint64, change func(*Config)) *node {
 	l.t.Helper()
 	host, err := l.network.Host(fmt.Sprintf("127.0.0.%d", at), 7000)
@@ -293,7 +293,7 @@ func (n *node) join() error {
 	return err
 }
 
-// found starts a new single-node cluster and returns the node, ready.
+// found starts a single-node cluster and returns the node once it is ready.
 func (l *lab) found(name string, at uint64) *node {
 	l.t.Helper()
 	n := l.start(name, at, nil)

@@ -155,7 +155,7 @@ func TestMissingStates(t *testing.T) {
 	})
 }
 
-// otherCookie is like found, but the node has a different cookie.
+// otherCookie is like lab.found, but gives the node a different cookie.
 func (l *lab) otherCookie(name string, at uint64) *node {
 	l.t.Helper()
 	own := l.keys

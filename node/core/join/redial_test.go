@@ -8,8 +8,8 @@ import (
 	"parking/node/member"
 )
 
-// A member that left may restart at the same address with no peers to join, after Serf has forgotten it. The other members
-// must therefore keep redialling that address for redialWindow, and reconnect only if the name and ledger match.
+// A member that left may restart at the same address after Serf has forgotten it, without knowing any peers. The other
+// members must therefore keep redialling that address for redialWindow, and reconnect only if the name and ledger match.
 func TestRecall(t *testing.T) {
 	for what, c := range map[string]struct {
 		name, kind   string

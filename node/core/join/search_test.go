@@ -141,7 +141,7 @@ func TestStart(t *testing.T) {
 		seeds    []string
 		answers  map[string]error
 		trouble  error
-		later    func(*world) // applied after 25s
+		later    func(*world) // called 25s into the test
 		mustJoin bool
 
 		after    time.Duration // how long start should take

@@ -66,7 +66,7 @@ func (s *testServer) Digest(ctx context.Context, _ *connect.Request[wire.DigestR
 	return connect.NewResponse(&wire.DigestReply{}), s.digest(ctx)
 }
 
-// start serves on garysAddress until s.stop is called.
+// start runs the server at garysAddress until s.stop is called.
 func (s *testServer) start(creds Credentials) {
 	s.t.Helper()
 	h, err := s.network.Host("10.0.0.2", 7001)
@@ -122,7 +122,7 @@ func withServer(t *testing.T, f func(t *testing.T, s *testServer, larry *testHos
 			Pushes:   s,
 			Refusals: s,
 		}
-		defer func() { s.stop() }() // even after t.Fatal, because synctest waits for every goroutine
+		defer func() { s.stop() }() // must run even after t.Fatal, because synctest waits for every goroutine
 		f(t, s, &testHost{Host: h})
 	})
 }

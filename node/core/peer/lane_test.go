@@ -16,7 +16,8 @@ import (
 	"parking/lot/wire"
 )
 
-// newLane returns a Lane whose receiver passes messages to handle. When the receiver exits, its error is sent on the channel.
+// newLane returns a Lane whose receiver calls the handle function for each message, and a channel that delivers the
+// receiver's error when it exits.
 func newLane(handle func(*wire.PushRequest) error) (*Lane, <-chan error) {
 	near, far := net.Pipe()
 	served := make(chan error, 1)

@@ -23,7 +23,7 @@ func TestResultKeepsRefusal(t *testing.T) {
 	}
 }
 
-// Cause must find the user-facing error however deeply it is wrapped.
+// Cause must reduce an error to its root cause, however deeply wrapped, and report timeouts and cancellations as "no answer".
 func TestCause(t *testing.T) {
 	refused := errors.New("connection refused")
 	for want, causes := range map[string][]error{

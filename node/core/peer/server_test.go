@@ -280,7 +280,7 @@ func TestServerRefusesStrangers(t *testing.T) {
 }
 
 // net/http reports failed handshakes only in its error log. The server must report the TLS errors in that log as
-// refused connections, and no other lines.
+// refused connections, and must not report any other line.
 func TestErrorLog(t *testing.T) {
 	var s testServer
 	l := errorLog{slog.New(slog.DiscardHandler), &s}

@@ -107,7 +107,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// An error from Seeds must be one line that gives the name and the cause.
+// An error from Seeds must be a single line containing the DNS name and the cause.
 func TestSeedsErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -90,8 +90,8 @@ func TestFeedForPeople(t *testing.T) {
 	}
 }
 
-// Every change that overfills the lot must be followed by LotOver. A subscriber that filters out local changes must
-// still get LotOver when a remote gate admits the local user's vehicle.
+// A change that overfills the lot must be followed by LotOver. Follow(false) hides the local user's changes and their
+// LotOver events, but must still deliver LotOver when a remote gate admits that user's vehicle.
 func TestFullLotIsReportedEachTime(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)

@@ -54,7 +54,6 @@ func TestReadersAreIndependent(t *testing.T) {
 	})
 }
 
-// A blocked reader must wake for each new event, and when the feed closes.
 func TestWaitingReaderWakesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		feed := news.NewFeed(new(event.Bus))
@@ -123,7 +122,7 @@ func BenchmarkPublish(b *testing.B) {
 	}{{"readers=0", 0}, {"readers=1", 1}} {
 		b.Run(readers.name, func(b *testing.B) {
 			feed := news.NewFeed(new(event.Bus))
-			var subs []*news.Follower // garbage collection would unsubscribe unreferenced Followers
+			var subs []*news.Follower // keeps the Followers alive, since garbage collection would unsubscribe them
 			for range readers.n {
 				subs = append(subs, feed.Follow(false))
 			}
