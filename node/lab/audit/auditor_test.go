@@ -25,7 +25,7 @@ import (
 	"parking/node/member"
 )
 
-// inSession runs test in a synctest bubble, on a CRDT cluster of count nodes.
+// inSession calls test in a synctest bubble, with a CRDT cluster of the given size.
 func inSession(t *testing.T, count int, test func(*testing.T, *session)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSession(t, "crdt", count)
@@ -137,7 +137,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		s.exchange()
 		verdict("kept", "n1 n2 n3 n4 n5 n6", "", "")
 		for round := range 2 {
-			time.Sleep(time.Second) // a view ignores Serf's failure report for a process that has just restarted
+			time.Sleep(time.Second) // wait out the keep-alive that hides a new member's failure
 			last := s.nodes[len(s.nodes)-1]
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))
@@ -160,7 +160,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 			s.nodes[i].cutOff() // unreachable, but still running
 			go s.nodes[i].Run(t.Context())
 		}
-		s.network.SetDelay(150 * time.Millisecond) // slow the verdict's polling loop
+		s.network.SetDelay(150 * time.Millisecond) // so that the verdict polls less often
 		for range 2 {
 			verdict("inconclusive", "n1 n2 n6", "n5 n6 n6", "n3 n4")
 		}
@@ -170,7 +170,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 // A verdict must wait until the replicas converge and every gate is running, unless a fault is active.
 func TestVerdictWaitsForAgreement(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
-		s.network.SetDelay(150 * time.Millisecond) // slow the verdict's polling loop
+		s.network.SetDelay(150 * time.Millisecond) // so that the verdict polls less often
 		judge, other := s.nodes[0], s.nodes[2]
 		check := func(what string, wantTimeout, wantWriting bool, atLeast, atMost time.Duration) {
 			t.Helper()
@@ -347,7 +347,7 @@ func TestReportStopsEarly(t *testing.T) {
 	})
 }
 
-// A verdict must skip the states of nodes that have left. A node that is itself listed as left must still include its own.
+// A verdict must not collect state from nodes that have left, except from the node that runs the verdict.
 func TestLeftNodesAreNotAsked(t *testing.T) {
 	inSession(t, 4, func(t *testing.T, s *session) {
 		s.setStatus("n3", member.Left)

@@ -26,7 +26,7 @@ func TestHistoriesAreBounded(t *testing.T) {
 		}
 		return l, log.Segments()
 	}
-	const longest = 100_000 // larry's changes; enough for two segments
+	const longest = 100_000 // number of larry's changes, enough to span two segments
 	larry, long := newHistory("larry", longest)
 	gary, short := newHistory("gary", 1000)
 	harry, medium := newHistory("harry", 20_000)

@@ -157,7 +157,7 @@ func TestInvalidReportsAreRefused(t *testing.T) {
 	}
 }
 
-// A report must include the entries made by every node, even if they don't fit in one message.
+// A node's report must list all its vehicles, wherever they entered, even if that takes several messages.
 func TestReportHasAllEntries(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)

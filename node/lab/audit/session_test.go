@@ -74,7 +74,7 @@ func (n *node) inForce() []fault.Fault {
 	return n.faults
 }
 
-// calls serves peers' requests for reports.
+// The calls type serves peers' requests for reports.
 type calls struct {
 	wireconnect.UnimplementedPeerHandler
 	node *node
@@ -110,7 +110,6 @@ func newSession(t *testing.T, kind string, count int) *session {
 	return s
 }
 
-// start starts a new incarnation of the named node.
 func (s *session) start(name string) *node {
 	self := lot.Host{Node: name, Incarnation: uint64(len(s.nodes)) + 1}
 	host, err := s.network.Host("10.0.0.1", 7000+len(s.nodes))
@@ -169,7 +168,7 @@ func (a agent) ReportDeath(member.Death) error { return nil }
 func (a agent) RefuteLeave(string)             {}
 func (a agent) Join(string) error              { return nil }
 
-// end stops the node and records why. An empty reason simulates a kill.
+// end stops the node and records the given reason. An empty reason simulates a kill.
 func (n *node) end(why string) {
 	if n.stop == nil {
 		return

@@ -17,12 +17,12 @@ import (
 	"parking/node/member"
 )
 
-// A machine's archive can hold histories from unrelated runs of a cluster. A verdict must use only those of the current
-// run, including processes that only other dead processes knew about.
+// A machine's archive can hold histories from unrelated runs of a cluster. A verdict must use only the current run's
+// histories, including those of processes that no live node remembers.
 func TestStoredHistoriesOfSession(t *testing.T) {
 	inSession(t, 2, func(t *testing.T, s *session) {
 		host := func(name string) lot.Host { return lot.Host{Node: name, Incarnation: 1} }
-		// write stores a history for the named process, in which it has seen each host in known.
+		// write stores a history in which the named process has seen each of the known hosts.
 		write := func(name string, isAlive bool, known ...lot.Host) {
 			log, err := history.NewLog(s.archive, host(name), replica.DefaultLedger)
 			if err != nil {
@@ -152,8 +152,8 @@ func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 	})
 }
 
-// checkCompleted fails the test unless h holds the changes numbered 1 to last. If the verdict added the final exit, its
-// time must be h.LastSeen.
+// checkCompleted fails the test unless h holds the changes numbered 1 to last. An exit that the verdict added must be
+// dated h.LastSeen.
 func checkCompleted(t *testing.T, h history.History, last uint64) {
 	t.Helper()
 	next := uint64(1)
@@ -183,7 +183,7 @@ func checkCompleted(t *testing.T, h history.History, last uint64) {
 	}
 }
 
-// A failingArchive can't begin new segments. Its Stored method returns the histories, but also an error.
+// A failingArchive can't create segments. Its Stored method returns an error along with the histories.
 type failingArchive struct{ history.Archive }
 
 func (a failingArchive) Begin(lot.Host, uint64) (history.Segment, error) {

@@ -19,7 +19,7 @@ func link(s string) fault.Link {
 
 func TestSides(t *testing.T) {
 	inLab(t, "larry gary harry moe", func(t *testing.T, l *lab, nodes []*node) {
-		l.change(func() { nodes[3].status = member.Failed }) // moe is listed as failed but still responds
+		l.change(func() { nodes[3].status = member.Failed }) // moe still responds, so it must get a side despite its status
 		for _, test := range []struct{ groups, want, refusal string }{
 			{groups: "larry", want: "[[larry] [gary harry moe]]"},
 			{groups: "larry|gary harry", want: "[[larry] [gary harry] [moe]]"},
@@ -205,7 +205,7 @@ func TestKill(t *testing.T) {
 		l.wantNoError(nodes[0].Kill(t.Context(), "gary"))
 		l.sleep(time.Second)
 		l.want("gary is dead", nodes[1].dead, true)
-		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed") // larry still lists gary as alive here
+		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed") // must fail even while larry lists gary as alive
 		l.change(func() { nodes[1].status = member.Failed })
 		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed")
 		l.wantNoError(nodes[0].Kill(t.Context(), ""))

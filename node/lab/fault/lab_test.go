@@ -38,7 +38,7 @@ type lab struct {
 	exchanges int      // number of Faults RPCs served
 	signals   []string // signals sent, as "stop NAME" or "continue NAME"
 
-	signalErr, listErr error // if set, signal fails with signalErr and neighbours with listErr
+	signalErr, listErr error // injected errors for the signal and neighbours methods
 }
 
 type node struct {
@@ -57,7 +57,7 @@ type node struct {
 	incarnation uint64
 	status      member.Status
 	dead        bool
-	forgotten   *node // omitted from this node's member list
+	forgotten   *node // a peer to hide from this node's member list
 	events      []string
 	oldFaults   []*wire.Fault // the faults held by a node that emulates release 0.2.0
 	reconnects  int           // calls to Config.Reconnect
@@ -179,14 +179,13 @@ func (n *node) members() (all []cluster.Member) {
 	return all
 }
 
-// set runs f with l.mu held.
 func (l *lab) set(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f()
 }
 
-// change is like set, but then announces a membership change and waits for the controllers to react.
+// change runs f with l.mu held, announces a membership change and waits for the controllers to react.
 func (l *lab) change(f func()) {
 	l.mu.Lock()
 	f()

@@ -148,8 +148,8 @@ func TestNewMemberGetsTombstones(t *testing.T) {
 	})
 }
 
-// Serf may briefly list a new process as left. Once it is listed as alive again, a --keep fault must mark it as
-// running, because a starting node waits only for a fault's running endpoints.
+// Serf may briefly list a new process as left. Once Serf corrects that, a --keep fault must record the process as
+// running, because a starting node waits only for those endpoints of a fault that are running.
 func TestProcessRefutesItsLeave(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")

@@ -82,7 +82,7 @@ func TestLimitsOfEffects(t *testing.T) {
 	}
 }
 
-// Healing one link must remove it from every fault in a full table, and leave the other links faulty.
+// Healing one link must remove it from every fault, even when the table is full. The other links must stay faulty.
 func TestHealLinkByLink(t *testing.T) {
 	table := new(fault.Table)
 	names := []string{"larry", "gary", "harry", "moe"}

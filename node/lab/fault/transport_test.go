@@ -126,7 +126,6 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-// A packetCounter is a stub transport that counts and discards packets.
 type packetCounter struct {
 	member.Transport
 	sent atomic.Int64

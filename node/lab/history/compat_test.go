@@ -9,7 +9,7 @@ import (
 )
 
 // New kinds of information must be stored as Member records whose text begins with "alive", so that older builds ignore
-// them. Commit 1d11378 treats an unknown record kind as damage, and any other text as a member's death.
+// them. Builds such as commit 1d11378 treat an unknown record kind as damage, and any other Member text as a death.
 func TestEarlierReleasesIgnoreNewRecords(t *testing.T) {
 	want := lot.ChangeID{Host: lot.Host{Node: "larry", Incarnation: 7}, Seq: 12}
 	loaded := LoadedEntry(time.Now(), want, "A is 1")

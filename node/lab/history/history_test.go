@@ -33,7 +33,7 @@ func records(h History) (out []Record) {
 
 func timeAt(ms int64) time.Time { return time.UnixMilli(1700000000000 + ms) }
 
-// samples returns one record of each kind.
+// samples returns one record of each kind except Began and Present.
 func samples() []Record {
 	gary := lot.Host{Node: "gary", Incarnation: 7}
 	return []Record{
@@ -158,7 +158,7 @@ func TestReadReturnsWhatWasWritten(t *testing.T) {
 		return h
 	}
 	read(l.Segments())
-	stored, err := a.Stored() // while the log is still open
+	stored, err := a.Stored() // the files must be readable while the log is open
 	if err != nil || len(stored) != 1 || stored[0].Host != larry || !stored[0].Alive {
 		t.Fatalf("stored %v %v", stored, err)
 	}
@@ -229,8 +229,8 @@ func TestStallIsRecordedAsAFault(t *testing.T) {
 	})
 }
 
-// A long log must drop its oldest segment and count the lost records. It must still know which changes it had seen,
-// because each segment starts with a checkpoint of them.
+// A long log must drop its oldest segment and count the lost records. It must still show which changes the node has
+// seen, because each segment starts with a checkpoint of them.
 func TestLongLogDropsItsOldestSegment(t *testing.T) {
 	a := newDir(t)
 	l, err := NewLog(a, larry, "crdt")

@@ -28,7 +28,7 @@ func TestRestart(t *testing.T) {
 	for round := range 4 {
 		l.Add(Record{Kind: Saw, Host: gary, First: 1, Last: 3})
 		l.Add(Record{Kind: Other, First: 1, Last: 1})
-		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // the log buffers its latest Saw record
+		l.Add(Record{Kind: Saw, Host: gary, First: 4, Last: 4 + uint64(round)}) // still buffered, but Segments must include it
 		h, ok := Read(l.Segments())
 		switch got := records(h); {
 		case !ok:
@@ -91,7 +91,7 @@ func (s brokenSegment) Close() error {
 	return errors.Join(s.Segment.Close(), errDisk)
 }
 
-// Wherever the archive fails, the log must count every dropped record and close each segment exactly once.
+// Whenever the archive fails, the log must count every dropped record and close each segment exactly once.
 func TestArchiveFails(t *testing.T) {
 	for _, c := range []struct{ room, begins, records, missing int }{
 		{SegmentSize, 0, -1, 0},
@@ -200,8 +200,8 @@ func TestDamagedSegments(t *testing.T) {
 	}
 }
 
-// Records added to a History must read back unchanged and be included in its counts. An earlier copy of its Records
-// must not change.
+// Records added to a History must read back unchanged and be included in its counts. Adding them must not affect an
+// earlier copy of the Records field.
 func TestAddedRecords(t *testing.T) {
 	l, _ := NewLog(newDir(t), larry, "crdt")
 	l.Add(samples()[0])
@@ -266,7 +266,7 @@ func TestDirWithManyFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 5 {
-			l.Restart() // each restart starts two new segments
+			l.Restart() // two segments per restart, so the numbers reach 10
 		}
 		l.Add(Record{Kind: Ended, Text: "end"})
 		l.Close()

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 )
 
-// ago returns a time whose age is wall by the wall clock and monotonic by the monotonic clock. It uses unsafe because
+// ago returns a time that has one age by the wall clock and another by the monotonic clock. It uses unsafe because
 // package time can't construct such a value.
 func ago(t *testing.T, wall, monotonic time.Duration) time.Time {
 	t.Helper()

@@ -82,7 +82,7 @@ func (h inMemory) RoundTrip(req *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// However a peer misbehaves, fetchReplica must fail within a bounded time and leave the local replica unchanged.
+// No matter how a peer misbehaves, fetchReplica must fail within a bounded time and leave the local replica unchanged.
 func TestLookWithWrongAnswers(t *testing.T) {
 	other := crdt.New(crdt.NewReplica("larry", 2), crdt.DefaultLog)
 	version := &wire.PullChunk{Version: crdt.EncodeVersion(other.Version())}
@@ -150,7 +150,6 @@ type noPeers struct{ replicate.Peers }
 
 func (noPeers) Names() []string { return nil }
 
-// A replicaPeer serves a real replica's Digest and Pull RPCs.
 type replicaPeer struct {
 	wireconnect.UnimplementedPeerHandler
 	replicate.Server

@@ -16,7 +16,7 @@ func newLedger(name string) *replica.Store {
 	return replica.New(lot.Host{Node: name, Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 }
 
-// Search scans only part of a very large lot, but must still find any exact match.
+// In a very large lot, Search scans only some of the plates, but must still find any exact match.
 func TestSearchInLargeLot(t *testing.T) {
 	l := newLedger("larry")
 	l.Update(func(d *crdt.Document) []crdt.Mutation {

@@ -32,8 +32,8 @@ var deliveries = []struct{ way, why event.Way }{
 	{event.Gossip, EventWay}, {event.Fanout, EventWay}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
 }
 
-// Inspector.Why must report how each of a plate's entries and exits reached this node, and its fate, such as live or
-// superseded.
+// For each of a plate's entries and exits, Inspector.Why must report how it reached this node and what became of it
+// (live, superseded and so on).
 func TestAccountOfPlate(t *testing.T) {
 	larry, bus := newTestLedger("larry")
 	inspector := newTestInspector(larry, bus)

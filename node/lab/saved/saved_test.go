@@ -103,8 +103,8 @@ func TestChangesDuringLoad(t *testing.T) {
 	}
 }
 
-// The ack timeout must grow with the size of the load. The peer takes five seconds to acknowledge, so only the largest
-// load waits long enough.
+// The ack timeout must grow with the number of changes loaded. The peer takes five seconds to acknowledge, so only the
+// largest case succeeds.
 func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	for count, isConfirmed := range map[int]bool{10: false, changesPerWait: false, 2 * changesPerWait: true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -124,8 +124,8 @@ func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	}
 }
 
-// A verdict needs every change that a load made. A replica that was sent a full state knows only the vehicles still
-// present, so Changes must return placeholders for those that have left.
+// A verdict needs every change that loading a saved lot made. After a full state transfer, a replica knows only the
+// vehicles still present, so Changes must return placeholders for those that have left.
 func TestLoadedChangesAreNumbered(t *testing.T) {
 	var saved []lot.Vehicle
 	for i := range 12 {

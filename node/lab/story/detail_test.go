@@ -104,7 +104,7 @@ func TestConfirmations(t *testing.T) {
 	}
 }
 
-// However a node exited, the story must stop it with the matching command.
+// The story must stop each node with a command that matches how the node exited.
 func TestEndsOfNodes(t *testing.T) {
 	c := newCluster(t)
 	larry := c.start("larry", 0, 100)
@@ -173,7 +173,7 @@ func TestQuickRestart(t *testing.T) {
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
 	larry.types("track_entry", "A", 1)
 	gary.last, gary.hasEnded = c.now, true
-	c.now = c.now.Add(time.Millisecond - time.Second) // restart 1ms later; start adds the second back
+	c.now = c.now.Add(time.Millisecond - time.Second) // restart after 1ms (c.start adds a second)
 	c.start("gary", 0, 0).types("track_exit", "A", 1)
 	text, err := Write(c.evidence())
 	if err != nil || !strings.Contains(text, "\nkill gary\nrestart gary\n") {

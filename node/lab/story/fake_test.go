@@ -36,7 +36,7 @@ func newCluster(t testing.TB) *cluster {
 	return &cluster{t: t, ledger: "crdt", now: time.Date(2026, 3, 1, 8, 30, 0, 0, time.UTC), archive: history.NewDir(t.TempDir(), "test")}
 }
 
-// start starts a node. The first node records the lot's settings and runs all gates.
+// start adds a node. The first node records the lot's settings and runs all gates.
 func (c *cluster) start(name string, late time.Duration, spaces int) *fakeNode {
 	c.now = c.now.Add(time.Second)
 	n := &fakeNode{cluster: c, host: lot.Host{Node: name, Incarnation: uint64(len(c.nodes)) + 1}, late: late, seen: make(map[lot.Host]uint64)}
@@ -92,10 +92,10 @@ func (c *cluster) exchange() {
 	}
 }
 
-// types records that a user typed command on this node, and that it succeeded.
+// types records a successful command typed on this node.
 func (n *fakeNode) types(command string, p lot.Plate, g lot.GateID) { n.typesAt(n, command, p, g) }
 
-// typesAt is like types, but the change is made by owner, which runs the gate.
+// typesAt is like types, but the gate's owner makes the change.
 func (n *fakeNode) typesAt(owner *fakeNode, command string, p lot.Plate, g lot.GateID) {
 	n.now = n.now.Add(time.Second)
 	kind := history.Entered
@@ -120,7 +120,7 @@ func (n *fakeNode) fails(code lot.Code, command string, p lot.Plate, g lot.GateI
 	n.add(history.Record{Kind: history.Answered, Text: command, Plate: p, Gate: g, Code: code})
 }
 
-// cut partitions the nodes in off from the rest, and returns a function that heals the partition.
+// cut partitions the given nodes from the rest, and returns a function that heals the partition.
 func (n *fakeNode) cut(text string, off ...*fakeNode) (heal func()) {
 	n.now = n.now.Add(time.Second)
 	n.faults++
@@ -168,7 +168,7 @@ func (c *cluster) running() []*fakeNode {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *fakeNode) bool { return n.hasEnded })
 }
 
-// ends records the node's exit. An empty why means that it was killed and wrote no final record.
+// ends records the node's exit. An empty reason simulates a kill, which leaves no final record.
 func (n *fakeNode) ends(why string) {
 	n.now = n.now.Add(time.Second)
 	n.last = n.now.Add(-n.late)
@@ -195,7 +195,7 @@ func (c *cluster) evidence() (histories []history.History, running map[lot.Host]
 	return histories, running
 }
 
-// wantStory fails the test unless the cluster's story, minus its title, is want.
+// wantStory compares the cluster's story, minus its title, with the expected text.
 func (c *cluster) wantStory(want string) {
 	c.t.Helper()
 	got, err := Write(c.evidence())

@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// A "start" or "restart" command must not repeat a flag, even if one process created a lot twice, or two nodes that
-// start together each created one.
+// A "start" or "restart" command must not repeat a flag, even if the lot's initial settings were recorded twice, by one
+// process or by two nodes that started together.
 func TestFlagsAppearOnce(t *testing.T) {
 	c := newCluster(t)
 	open := func(n *fakeNode, spaces int) {

@@ -185,8 +185,8 @@ func TestFaultNamesNodeWithoutHistory(t *testing.T) {
 	}
 }
 
-// A --keep fault names a node whose history is missing, and that node later restarts. The story can't reproduce the
-// fault, and omitting it would change the outcome, so Write must fail unless the fault was healed first.
+// If a --keep fault is still active when a node that it names restarts, and that node's earlier history is missing,
+// Write must fail. The story can't reproduce the fault, and omitting it would change the outcome.
 func TestNodeWithoutHistoryReturns(t *testing.T) {
 	for name, isHealedFirst := range map[string]bool{"behind the cut": false, "after the heal": true} {
 		t.Run(name, func(t *testing.T) {

@@ -315,8 +315,8 @@ larry> verdict
 `)
 }
 
-// The story must flag results that depend on timing: those of near-simultaneous commands, and the final vehicles if a
-// node crashes before replicating its last change.
+// The story must flag results that depend on timing, such as those of near-simultaneous commands, or the final list of
+// vehicles when a node crashes before replicating its last change.
 func TestMilliseconds(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -515,8 +515,8 @@ func TestNoStory(t *testing.T) {
 	}
 }
 
-// If a user resumes a paused node with the shell's "fg" and types a command at once, no node has recorded the end of
-// the pause yet. The story must still put "resume" before that command.
+// If a user resumes a paused node with the shell's "fg" and immediately types a command, no node has recorded the end
+// of the pause yet. The story must still put "resume" before that command.
 func TestCommandEndsPause(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 2), c.start("gary", 0, 0)

@@ -58,7 +58,7 @@ func BenchmarkInstruments(b *testing.B) {
 
 const roundSize = 1 << 11
 
-// compareCost benchmarks f with and without metrics. Set remote if f merges another node's changes.
+// compareCost benchmarks f with and without metrics. Pass true for remote if f merges another node's changes.
 func compareCost(b *testing.B, name string, remote bool, f func(*replica.Store)) {
 	b.Run(name, func(b *testing.B) {
 		off, on := new(event.Bus), new(event.Bus)

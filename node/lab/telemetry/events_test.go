@@ -20,7 +20,7 @@ import (
 	"parking/node/member"
 )
 
-// changes returns how much each series has changed since before, omitting those that haven't.
+// changes returns the difference between s and an earlier scrape, omitting unchanged series.
 func (s scrape) changes(before scrape) scrape {
 	grown := maps.Clone(s)
 	maps.DeleteFunc(grown, func(series string, v float64) bool { return v == before[series] })
@@ -48,7 +48,7 @@ func testEachEvent(t *testing.T) {
 		got := now.changes(last)
 		last = now
 		for series := range got {
-			got[series] = float64(int(got[series]/2*1e6+.5)) / 1e6 // per event, rounded to remove floating-point error
+			got[series] = float64(int(got[series]/2*1e6+.5)) / 1e6 // halved because emit ran twice, and rounded to hide float error
 		}
 		if !maps.Equal(got, want) {
 			t.Errorf("%+v raises %v, want %v", what, got, want)

@@ -21,5 +21,4 @@ func NewSink(f promauto.Factory) (s metrics.MetricSink, paths [][4]string) {
 	return all, paths
 }
 
-// NewGauges returns a collector that calls read instead of querying a node.
 func NewGauges(read func() node.Gauges) prometheus.Collector { return gauges{read} }

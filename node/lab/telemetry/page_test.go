@@ -217,7 +217,7 @@ func TestSerfMetricsArePlausible(t *testing.T) { // not parallel, because the me
 			if !strings.HasPrefix(name, "serf_") && !strings.HasPrefix(name, "memberlist_") {
 				continue
 			}
-			limit := 1000.0 // for message counts, member counts and scores
+			limit := 1000.0 // default limit, for counts and scores
 			switch {
 			case strings.HasSuffix(name, "_bytes"):
 				limit = 1 << 20
@@ -277,7 +277,7 @@ func TestScrapes(t *testing.T) {
 	})
 }
 
-// inProcess runs f on a node that hasn't been started. Its metrics include the process-wide ones.
+// inProcess runs f on a node that hasn't been started. The node's metrics include Serf's and memberlist's global ones.
 func inProcess(t *testing.T, f func(*testing.T, *meteredNode)) {
 	t.Helper()
 	t.Cleanup(discardMetrics)

@@ -111,8 +111,8 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 			`parking_rejected_messages_total{reason="malformed"}`: 0,
 			`parking_rejected_messages_total{reason="forged"}`:    0,
 			`parking_rejected_messages_total{reason="stranger"}`:  0,
-			// Replies to forwarded commands carry an entry and an exit, each with a gate counter update, and the claim
-			// to gate 4.
+			// Replies to forwarded commands carry five changes: an entry, an exit, a gate counter update for each, and
+			// the claim to gate 4.
 			`parking_delta_changes_total{direction="sent",lane="answer"}`: 2*2 + 1,
 			// Each of the 17 entries and exits reached two other nodes.
 			"parking_convergence_seconds_count": 2 * (13 + 4),

@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// checkContains fails the test unless the named check's result or findings mention text.
+// checkContains fails the test unless the given text appears in the named check's result or findings.
 func checkContains(t *testing.T, r Report, check, text string) {
 	t.Helper()
 	for _, c := range r.Checks {
@@ -36,7 +36,7 @@ func TestChanges(t *testing.T) {
 		name  string
 		play  func(w *cluster, larry, gary, harry *node)
 		want  map[string]Level
-		check string // the check that must mention text
+		check string // name of the check whose output must contain the text below
 		text  string
 	}{
 		{"every node has the entry", func(_ *cluster, l, g, h *node) {
@@ -177,7 +177,7 @@ func TestChanges(t *testing.T) {
 			s := l.set("spaces", 7, false)
 			g.receive(s)
 			h.receive(s)
-			s.Kind = history.Other // the replicas share s, so none of them sees a setting in it
+			s.Kind = history.Other // all replicas share s, so this hides the setting from them
 			for _, n := range []*node{l, g, h} {
 				for d := range n.removed {
 					delete(n.removed, d)

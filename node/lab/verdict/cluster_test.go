@@ -52,7 +52,7 @@ type node struct {
 	hidden       bool             // its history is withheld from the verdict
 	remote       bool             // runs on another machine
 	skew         time.Duration    // how far its clock is ahead when the histories are collected
-	loadedBy     *node            // if set, this node is only the nominal author of a saved lot that loadedBy loaded
+	loadedBy     *node            // set on a saved lot's synthetic author: the node that loaded the lot
 
 	seq     uint64
 	stamp   uint64
@@ -69,8 +69,7 @@ func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 
 func (w *cluster) start(name string) *node { return w.startAs(name, history.Unhindered) }
 
-// startAs is like start, but under Raft it records whether the node is degraded at first (history.Hindered) or not
-// (history.Unhindered).
+// startAs is like start, but under Raft it records the node's initial health, either history.Hindered or history.Unhindered.
 func (w *cluster) startAs(name, state string) *node {
 	n := &node{
 		cluster: w, host: lot.Host{Node: name, Incarnation: uint64(len(w.nodes) + 1)},
@@ -204,7 +203,6 @@ func (n *node) apply(c *mutation) {
 	}
 }
 
-// receive logs and applies each change that n hasn't seen yet.
 func (n *node) receive(all ...*mutation) {
 	for _, c := range all {
 		if n.all[c.dot] == nil {
@@ -227,7 +225,8 @@ func (n *node) sorted() []*mutation {
 	return slices.SortedFunc(maps.Values(n.all), func(a, b *mutation) int { return a.compareRank(b) })
 }
 
-// acknowledge records that the command which made c succeeded. need is how many other nodes had to confirm the change.
+// acknowledge records that the command which made c succeeded. The need argument is how many other nodes had to confirm
+// the change.
 func (n *node) acknowledge(c *mutation, need int) *mutation {
 	what := "track_entry"
 	if c.Kind == history.Exited {
@@ -259,7 +258,7 @@ func (n *node) stopGates(gates ...lot.GateID) {
 	}
 }
 
-// note adds a record to n's history saying that another node, or n itself, has the given status.
+// note records in n's history that the given node, which may be n itself, has the given status.
 func (n *node) note(about *node, status string) {
 	n.log.Add(history.Record{Kind: history.Member, Host: about.host, Text: status})
 }
@@ -381,8 +380,8 @@ func (w *cluster) evidence() Evidence {
 	return e
 }
 
-// check runs Judge and fails the test unless the worst finding of each check in levels has the given level. An empty
-// level means no findings. Unlisted checks may have only Allowed findings.
+// check runs Judge and compares each check's worst finding with its entry in the levels map. An empty level means no
+// findings. Unlisted checks may have only Allowed findings.
 func (w *cluster) check(levels map[string]Level) Report {
 	w.t.Helper()
 	r := Judge(w.evidence())

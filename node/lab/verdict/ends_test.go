@@ -10,11 +10,11 @@ import (
 )
 
 // A node that exits on another machine takes its history with it. The verdict may then be Kept only if another node saw
-// it leave gracefully and no fault came between them. This holds even if, like harry here, it made no changes.
+// it leave gracefully and no fault separated the two. This holds even if, like harry here, it made no changes.
 //
-// Each step is something that larry records, or gary if it starts with "gary:". A word is harry's status, "+" starts a
-// fault and "-" ends it. A number waits that many seconds. "sync" stands for history.InSync, which versions up to 0.4.0
-// never record.
+// Each step is recorded by larry, or by gary if it starts with "gary:". A plus sign starts a fault, a minus sign ends
+// it, and a number waits that many seconds. The word "sync" stands for history.InSync, which versions up to 0.4.0 never
+// record. Any other word is harry's new status.
 func TestEndWithoutHistory(t *testing.T) {
 	const cut = "+partition larry gary | harry"
 	for name, c := range map[string]struct {

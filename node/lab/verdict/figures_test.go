@@ -16,7 +16,7 @@ func TestFigures(t *testing.T) {
 			n.answerSince(begin, c, code)
 		}
 		answer(l, 10*time.Millisecond, l.spread("A", g, h), "")
-		answer(g, 20*time.Millisecond, g.spread("B", l, h), "") // the second vehicle in a lot with one space
+		answer(g, 20*time.Millisecond, g.spread("B", l, h), "") // overfills the one-space lot
 		answer(h, 30*time.Millisecond, nil, lot.Full)
 		answer(h, 2*time.Second, nil, lot.Unknown)
 		g.startGates(1)

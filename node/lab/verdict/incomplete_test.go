@@ -38,7 +38,6 @@ func checkLines(t *testing.T, all []lineCase) {
 	}
 }
 
-// share delivers changes to every live node.
 func (w *cluster) share(all ...*mutation) {
 	for _, n := range w.nodes {
 		if n.finalHistory == nil {
@@ -185,8 +184,8 @@ func TestAnswerBeforeSlowVerdict(t *testing.T) {
 // there are signs of network, disk or clock trouble.
 func TestDoubts(t *testing.T) {
 	const cannot, slowGary = "; the verdict cannot judge this, because ", "gary may have lacked a majority with fast links and disks"
-	// around runs f, a 30-second gap or split, and then sleeps for a minute. When f begins, n records the status first
-	// for the node about. When f ends, it records second.
+	// around runs f, a 30-second gap or split, and then sleeps for a minute. Node n records a peer's status, or its
+	// own, twice: the first value when the 30 seconds begin, and the second when they end.
 	around := func(n, about *node, first, second string, f func(wait func())) {
 		f(func() {
 			n.note(about, first)
@@ -234,7 +233,8 @@ func TestDoubts(t *testing.T) {
 // Without a Raft quorum, a gate is allowed to have no owner. A new node that is still waiting to be admitted doesn't
 // restore the quorum, so the verdict must keep excusing the gap until the quorum is really back.
 func TestNewcomerWithoutMajority(t *testing.T) {
-	// gapAfter kills two of three voters, starts a newcomer and calls next. The gate stays down for another 30 seconds.
+	// gapAfter kills two of three voters, starts a newcomer and runs the callback. The gate stays down for another 30
+	// seconds.
 	gapAfter := func(next func(w *cluster, moe *node)) func(w *cluster, l, g, h *node) {
 		return func(w *cluster, l, g, h *node) {
 			g.crash()

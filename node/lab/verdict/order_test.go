@@ -15,7 +15,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 		name  string
 		play  func(w *cluster, larry, gary, harry *node)
 		want  map[string]Level
-		check string // the check that must mention text
+		check string // name of the check whose output must contain the text below
 		text  string
 	}{
 		{"an entry and a later refusal fit", func(_ *cluster, l, g, h *node) {
@@ -67,7 +67,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 		{"a user sets fewer spaces than there are vehicles", func(_ *cluster, l, g, h *node) {
 			l.spread("A", g, h)
 			l.spread("B", g, h)
-			one := l.set("spaces", 1, false) // no time has passed since the entries
+			one := l.set("spaces", 1, false) // same instant as the entries, but must be ordered after them
 			g.receive(one)
 			h.receive(one)
 			time.Sleep(time.Second)
@@ -130,7 +130,6 @@ func TestPromiseOfConsensus(t *testing.T) {
 	}
 }
 
-// spread records an entry of p on n and delivers it to others.
 func (n *node) spread(p lot.Plate, others ...*node) *mutation {
 	c := n.enter(p)
 	for _, o := range others {
@@ -139,8 +138,8 @@ func (n *node) spread(p lot.Plate, others ...*node) *mutation {
 	return c
 }
 
-// answerSince records n's reply to a track_entry request for plate A that arrived at begin. If the request failed, c is
-// nil and code says why.
+// answerSince records n's reply to a track_entry request for plate A, received at the given time. If the request
+// failed, c is nil and the code says why.
 func (n *node) answerSince(begin time.Time, c *mutation, code lot.Code) {
 	r := history.Record{Kind: history.Answered, Text: "track_entry", Plate: "A", Gate: 1, Code: code, Received: begin, Stamp: n.stamp}
 	if c != nil {

@@ -97,7 +97,8 @@ func TestTextsForUsers(t *testing.T) {
 	}
 }
 
-// Two states must compare equal if and only if they hold the same replicated data, in any order.
+// Two node states must compare equal if and only if they hold the same replicated data, regardless of the order of
+// their entries.
 func TestStatesAreCompared(t *testing.T) {
 	state := func(change func(*NodeState)) *NodeState {
 		s := &NodeState{Seen: map[lot.Host]spans.Set{{Node: "a", Incarnation: 1}: {{First: 1, Last: 9}}}, Spaces: 5, Gates: 12}

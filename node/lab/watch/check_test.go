@@ -8,7 +8,7 @@ import (
 	"parking/lot"
 )
 
-// The hub must reject an event if a field that the page needs is missing or invalid.
+// The hub must reject an event with a missing or invalid field that the live page needs.
 func TestEachNeededFieldIsChecked(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	snapshot := func(change func(*Event)) *Event {

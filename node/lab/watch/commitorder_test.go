@@ -42,7 +42,7 @@ func TestCommitsPrecedeTheirEffects(t *testing.T) {
 			}
 			all = append(all, order.reorder(batch)...)
 		}
-		slices.SortStableFunc(all, compareTimes) // as the merger does
+		slices.SortStableFunc(all, compareTimes) // the merger sorts the same way
 		var got []string
 		for _, e := range all {
 			got = append(got, fmt.Sprintf("%s@%.0f", e.What, e.At))

@@ -28,7 +28,7 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 	defer stop()
 	for _, c := range []struct {
 		what any
-		want *Event // At and Node are ignored; nil if the page doesn't show the event
+		want *Event // nil for events that the page doesn't show; At and Node are ignored
 	}{
 		{event.Gate{Gate: 3, Transition: event.Started}, &Event{Kind: KindGate, Gates: []lot.GateID{3}, On: new(true), Why: "reason 3"}},
 		{event.Gate{Gate: 12, Transition: event.Stopped}, &Event{Kind: KindGate, Gates: []lot.GateID{12}, On: new(false)}},

@@ -234,7 +234,8 @@ func (h *testHub) node(name string) NodeState {
 	return *h.nodes[name]
 }
 
-// If a new process takes over an old one's address, two sources lead to it. The hub must still report its events only once.
+// If a new process takes over an old one's address, the hub has two sources for the same process. It must still report
+// each event only once.
 func TestHubNoticesAnotherProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")

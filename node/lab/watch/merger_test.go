@@ -192,8 +192,8 @@ func TestMergerReleasesEarly(t *testing.T) {
 	}
 }
 
-// To recognize duplicate reports, the merger must remember up to maxFaults faults. One more must make it forget the
-// others, so that its memory stays bounded.
+// To recognize duplicate reports, the merger must remember up to maxFaults faults. Beyond that, it must forget all
+// earlier ones, so that its memory stays bounded.
 func TestMergerRemembersFaults(t *testing.T) {
 	m := testMerger()
 	learn := func(id int) (isNew bool) { return m.recordFault(FaultID(id), 2) }

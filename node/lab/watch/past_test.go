@@ -192,8 +192,8 @@ func TestPastOfRestart(t *testing.T) {
 	}
 }
 
-// A reader must get the past, which is replayed from histories, and then the live events, all in time order. Where the
-// two overlap, an event must appear only once. Once the first live snapshot is evicted, the past must be dropped too.
+// A reader must get the events replayed from histories, and then the live ones, all in time order. An event that is in
+// both must appear only once. When the first live snapshot is evicted, the replayed events must be dropped too.
 func TestReadersOfPast(t *testing.T) {
 	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))

@@ -171,7 +171,7 @@ func TestHubNoticesLateDeath(t *testing.T) {
 	})
 }
 
-// A tracer must unsubscribe from the Raft topics too when its receiver goes away.
+// When its receiver goes away, a tracer must unsubscribe from the bus, including the Raft topics.
 func TestGroupIsUnheardAfterwards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newGroupNode(groupIn(1))

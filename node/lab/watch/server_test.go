@@ -83,7 +83,8 @@ func TestReceiverFails(t *testing.T) {
 	}
 }
 
-// A lone node exits as soon as it leaves. The tracer must still send the final event, or the leave would look like a crash.
+// The only node of a cluster exits immediately after leaving. The tracer must still send the final event, or the leave
+// would look like a crash.
 func TestLastEvents(t *testing.T) {
 	n := newTestNode("larry")
 	ctx, end := context.WithCancel(t.Context())

@@ -99,7 +99,7 @@ func TestBatchIsLimited(t *testing.T) {
 	c, stop := n.listen(t.Context())
 	defer stop()
 	for _, test := range []struct {
-		steps, changes int // the number of steps, and of changes in each
+		steps, changes int // number of Applied events, and changes per event
 		isAggregated   bool
 	}{{maxListed, 1, false}, {maxListed + 1, 1, true}, {1, maxChanges, false}, {1, maxChanges + 1, true}, {2, maxChanges / 2, false}, {2, maxChanges/2 + 1, true}} {
 		for _, way := range []event.Way{event.Own, event.Pull} {

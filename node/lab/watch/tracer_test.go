@@ -50,7 +50,6 @@ func newTestNode(name string) *testNode {
 	return n
 }
 
-// move records a vehicle entering, or exiting if out is true.
 func (n *testNode) move(t *testing.T, plate string, out bool) {
 	t.Helper()
 	r := lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(plate), Gate: 1, Out: out}}}
@@ -70,7 +69,7 @@ func (n *testNode) run(g lot.GateID, on bool) {
 	n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: transition})
 }
 
-// follow starts following n. Each call to next returns the events since the previous call.
+// follow subscribes to n's tracer. Each call to the returned function yields the events since the previous call.
 func (n *testNode) follow(t *testing.T) (next func() []*Event) {
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
@@ -161,8 +160,8 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// Snapshots of a large lot are expensive. Even under constant change, the tracer must pause after each one for
-// snapshotPauseFactor times as long as it took.
+// Snapshots are expensive when there are many vehicles. Even under constant change, the tracer must pause after each
+// snapshot for snapshotPauseFactor times its duration.
 func TestSnapshotsPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")
@@ -241,7 +240,7 @@ func TestLost(t *testing.T) {
 			{From: "larry", To: "gary"}:  {Cut: true},
 			{From: "harry", To: "larry"}: {Cut: true},        // inbound only; harry still hears larry
 			{From: "gary", To: "harry"}:  {Cut: true},        // doesn't involve larry
-			{From: "larry", To: "moe"}:   {Drop: .5},         // no way to tell which messages are dropped
+			{From: "larry", To: "moe"}:   {Drop: .5},         // not reported: the tracer can't tell which messages are dropped
 			{From: "larry", To: "curly"}: {Delay: time.Hour}, // late, but not lost
 		}})
 		next()

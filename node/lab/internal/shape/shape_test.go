@@ -45,7 +45,7 @@ func cuts(sides ...string) map[fault.Link]fault.Effect {
 	return links
 }
 
-// The want strings are the format in which histories store shapes, so they must never change.
+// The expected strings are the storage format for shapes, so they must never change.
 func TestFormat(t *testing.T) {
 	uplink := map[fault.Link]fault.Effect{
 		{From: "a", To: "b"}: {Drop: 0.25, Delay: time.Second, Jitter: time.Millisecond, Dup: 0.5},
