@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A gate may still start after the nodes have agreed on the owners, because bench reads the two times separately. The
-// total recovery time must run until the later of the two.
+// bench measures separately when the nodes agree on the gates' owners and when the last gate starts. Either may come
+// first, and the total recovery time must run until the later one.
 func TestFailoverLatencies(t *testing.T) {
 	const (
 		answered = "leave until another node answers an entry"

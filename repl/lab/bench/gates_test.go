@@ -11,7 +11,7 @@ import (
 
 // parseViews builds gary's stats from the first view and harry's from the second. A view such as
 // "gary harry: larry - larry+gary" lists the live members and then each gate's owners, with "-" for none. The first
-// view last changed at settled, and the second 2 ns later.
+// view last changed at the given time, and the second 2 ns later.
 func parseViews(settled time.Time, views ...string) (all []*wire.StatsReply) {
 	for i, v := range views {
 		alive, owners, _ := strings.Cut(v, ":")

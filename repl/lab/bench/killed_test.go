@@ -20,7 +20,7 @@ import (
 
 var vehicles = flag.Int("vehicles", 100_000, "number of vehicles in the lot of TestKilledJoiner")
 
-// A node killed at any point while receiving a large lot must hold the whole lot after a restart.
+// A joining node that is killed at any point during a large state transfer must hold every vehicle after a restart.
 func TestKilledJoiner(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -90,7 +90,7 @@ func launchJoiner(t *testing.T, c *cluster) *process.Node {
 }
 
 // checkJoiner waits for the joiner and returns the time at which it became ready. It fails the test unless the joiner
-// holds the whole lot by then and all digests converge.
+// holds every vehicle by then and all digests converge.
 func checkJoiner(t *testing.T, c *cluster, joiner *process.Node) (ready time.Time) {
 	t.Helper()
 	if err := joiner.Connect(t.Context()); err != nil {

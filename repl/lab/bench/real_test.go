@@ -194,7 +194,7 @@ func TestEveryWorkload(t *testing.T) {
 }
 
 // The requests workload must label its rate as measured at the leader under Raft, and at the first node otherwise. The
-// failover workload must also time the gate moves separately, and they can't take longer than the whole recovery.
+// failover workload must report how long the gates alone took to move, which can't exceed the total recovery time.
 func TestRequestsAtLeader(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
@@ -359,7 +359,6 @@ func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode)
 	return found
 }
 
-// awaitEntries waits until the node holds at least the given number of vehicles.
 func awaitEntries(t *testing.T, e discover.LiveNode, vehicles int) {
 	t.Helper()
 	if !testkit.Poll(clusterTimeout, func() bool {

@@ -281,7 +281,7 @@ func TestPlots(t *testing.T) {
 	}
 }
 
-// sleepUntil replaces preciseTimer in these tests, because that uses a kernel timer, which ignores virtual time.
+// sleepUntil replaces preciseTimer, whose kernel timer ignores virtual time.
 func sleepUntil(ctx context.Context, due time.Time) bool {
 	return wait.For(ctx, time.Until(due)) && ctx.Err() == nil
 }

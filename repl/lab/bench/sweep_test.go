@@ -58,8 +58,8 @@ func TestFitPowerLaw(t *testing.T) {
 	}
 }
 
-// sweepReport returns a report covering three cluster sizes and two lot sizes. The latency and the value "sent" grow
-// with the number of nodes. The value "never" is always 0, so no power law fits it.
+// sweepReport returns a report covering three cluster sizes and two lot sizes. The latency and the "sent" metric grow
+// with the number of nodes. The "never" metric is always 0, so no power law fits it.
 func sweepReport() *Report {
 	r := testReport()
 	r.Results = nil

@@ -108,7 +108,7 @@ func TestOnlyOpenLoopsReportSaturation(t *testing.T) {
 }
 
 func TestGrowthReportsSaturation(t *testing.T) {
-	r := sweepReport() // adds an unsaturated workload, which must get no note
+	r := sweepReport() // includes an unsaturated workload, which must get no note
 	for _, nodes := range []int{30, 3, 10} {
 		result := &Result{Workload: "convergence", Nodes: nodes, saturated: nodes >= 10}
 		result.addLatency("visible", time.Duration(nodes)*time.Millisecond)

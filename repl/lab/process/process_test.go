@@ -158,7 +158,7 @@ func TestLongTemporaryDirectory(t *testing.T) {
 	}
 }
 
-// However a node exits or hangs, the group must report it and not block for ever.
+// No matter how a node exits or hangs, the group must report what happened and not block for ever.
 func TestEndsOfNodes(t *testing.T) {
 	g := open(t, "")
 	start := func(name, how string) *Node {
