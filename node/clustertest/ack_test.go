@@ -22,7 +22,7 @@ func TestAcknowledgedWritesSurviveCrash(t *testing.T) {
 				if _, err := nodes[1].TrackEntry(ctx, "TRACKED", 1); err != nil {
 					t.Fatal(err)
 				}
-				if err := nodes[1].Enter(ctx, 2, "ENTERED"); err != nil { // larry runs this gate
+				if err := nodes[1].Enter(ctx, 2, "ENTERED"); err != nil { // a remote write, since larry runs this gate
 					t.Fatal(err)
 				}
 				if err := nodes[1].SetSpaces(ctx, 7); err != nil {

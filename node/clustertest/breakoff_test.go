@@ -37,7 +37,7 @@ func TestTransferBreaksOff(t *testing.T) {
 	}
 }
 
-// breakingTransport counts bytesLeft down as its outgoing connections read, and resets the connection that takes it to zero.
+// breakingTransport resets one outgoing connection as soon as its connections have read bytesLeft bytes in total.
 type breakingTransport struct {
 	member.Transport
 	bytesLeft *atomic.Int64

@@ -88,8 +88,8 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 	}
 }
 
-// Nodes must compare digests often after gossip, in case some was lost. During a steady, loss-free stream of changes
-// they must compare rarely, since a loss would soon show up as a gap.
+// Nodes must compare digests often after gossip, in case a message was lost. During a steady, loss-free stream of
+// changes they must compare rarely, since a loss would soon show up as a missing sequence number.
 func TestPullsDuringStream(t *testing.T) {
 	for _, c := range []struct {
 		name        string

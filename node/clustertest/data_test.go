@@ -342,8 +342,8 @@ func TestNodeEndsAfterFailedSync(t *testing.T) {
 	})
 }
 
-// When all CRDT nodes are killed at once under load, every confirmed change must survive. A power cut may lose only
-// changes confirmed in the last second.
+// When all CRDT nodes are killed simultaneously under load, every confirmed change must survive. A power cut may lose
+// only changes confirmed in the last second.
 func TestDocumentSurvivesCrashes(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Spaces.Value = lot.MaxSpaces }
@@ -381,7 +381,7 @@ type confirmedMovement struct {
 	at time.Time
 }
 
-// useUntilDeath records entries at n, and exits for about half of them, until n dies or a request fails.
+// useUntilDeath parks vehicles through n until n dies or a request fails. About half of the vehicles leave again.
 func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) {
 	r := rand.New(rand.NewPCG(d.seed, uint64(round)))
 	for ; ; time.Sleep(time.Duration(r.Int64N(int64(40 * time.Millisecond)))) {
@@ -397,7 +397,7 @@ func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) 
 	}
 }
 
-// A joiner must persist a lot that it receives as a full state rather than as individual changes.
+// A joining node that catches up through a full state transfer must write that state to disk.
 func TestWholeStateReachesDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { private.SizesOf(c).Log = 2 })

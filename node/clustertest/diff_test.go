@@ -66,7 +66,7 @@ func (l *lab) isolate(n *testNode) {
 	time.Sleep(2 * time.Second)
 }
 
-// healAll runs "heal" for all links at n, and waits for the cluster to settle.
+// healAll makes n heal every link, and waits for the cluster to settle.
 func (l *lab) healAll(n *testNode) {
 	l.t.Helper()
 	l.healLinks(n, node.Selection{All: true})

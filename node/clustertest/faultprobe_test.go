@@ -57,7 +57,7 @@ func (s *sim) sleep(d time.Duration) {
 	for _, f := range s.faults.faults {
 		maps.DeleteFunc(f.missedBy, func(n *modelNode, _ bool) bool { return n.pause == "" })
 	}
-	s.checkStep() // first, because checkLists makes the nodes sync their faults
+	s.checkStep() // check this first, because checkLists makes the nodes sync their faults
 	s.checkLists()
 }
 
@@ -95,8 +95,8 @@ type probeResult struct {
 	isAnswered bool
 }
 
-// measure sends a probe and an RPC through the sender's own transport. It always waits until patience has elapsed, to
-// catch duplicates.
+// measure sends a probe and an RPC through the sender's own transport. To catch duplicates, it always waits out the
+// full timeout (patience).
 func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeResult) {
 	p.mu.Lock()
 	p.count++
@@ -159,7 +159,7 @@ func (s *sim) checkLinks() {
 	all.Wait()
 }
 
-// someAwake picks up to three unpaused nodes. Checking them all would cost a TLS handshake per pair.
+// someAwake returns at most three random unpaused nodes. Checking every node would cost a TLS handshake per pair.
 func (s *sim) someAwake() []string {
 	names := filter(s.shuffled(), func(name string) bool { return s.faults.nodes[name].pause == "" })
 	return names[:min(len(names), 3)]
@@ -196,7 +196,7 @@ func (s *sim) checkMarkers() {
 	}
 }
 
-// checkSides checks that "partition" assigns a side to each of names, and to no dead node.
+// checkSides checks that "partition" assigns a side to every named node, and to no dead node.
 func (s *sim) checkSides(at string, groups [][]string, names []string) {
 	sides, err := s.get(at).Sides(s.t.Context(), groups)
 	got := slices.Concat(sides...)

@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// inject applies e to links through a fault command at n, and fails the test unless it reaches every node. The "faults"
-// command lists the fault under the label what.
+// inject applies e to links through a fault command at n, and fails the test unless the command reaches every node. The
+// what argument labels the fault in the output of "faults".
 func (l *lab) inject(n *testNode, what string, e fault.Effect, links ...fault.Link) {
 	l.t.Helper()
 	all := make(map[fault.Link]fault.Effect)

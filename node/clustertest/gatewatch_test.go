@@ -76,14 +76,14 @@ func (n *testNode) lists(o *testNode) bool {
 	return false
 }
 
-// whileWatchingGates calls f. It fails the test if, during the call, a gate is down for longer than gap, or runs on two
-// nodes that see each other alive for longer than overlap.
+// whileWatchingGates calls f, and fails the test if a gate's downtime exceeds gap or its time on two nodes exceeds
+// overlap. Overlaps count only while the two nodes see each other as alive.
 func (l *lab) whileWatchingGates(gates int, gap, overlap time.Duration, f func()) {
 	l.t.Helper()
 	w := l.watchGates(gates)
 	var g, o time.Duration
 	func() {
-		defer func() { g, o = w.end() }() // even if f calls t.Fatal
+		defer func() { g, o = w.end() }() // stop watching even if f calls t.Fatal
 		f()
 	}()
 	l.t.Logf("longest time without an owner: %v, with two: %v", g, o)

@@ -92,8 +92,8 @@ func encodeEntry(node string, inc, seq uint64, plate string) []byte {
 	}})
 }
 
-// A node must refuse an entry forged in its own name. Its peers can't detect the forgery and accept it, but the node
-// must still pull their honest changes.
+// A node must refuse an entry forged in its own name. Its peers accept the forgery because they can't detect it, but
+// the node must still pull their honest changes.
 func TestForgedDot(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var gossip replicate.Gossip
@@ -186,7 +186,7 @@ func TestTwoForgedDots(t *testing.T) {
 	})
 }
 
-// clusterWithMallory starts larry, gary and mallory. The returned gossip broadcasts arbitrary events as mallory.
+// clusterWithMallory starts larry, gary and mallory. The test can use the returned Gossip to broadcast any event as mallory.
 func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) {
 	l.t.Helper()
 	l.beforeRun = func(n *testNode) {
@@ -461,7 +461,7 @@ func TestSubscriberThatNeverReads(t *testing.T) {
 		l.leave("gary")
 		for _, sub := range []*node.Subscription{lazy, nodes[1].Subscribe()} {
 			for events, _ := sub.Next(t.Context()); events != nil; events, _ = sub.Next(t.Context()) {
-			} // Next returns nil once gary has left
+			} // this loop must terminate, since gary has left
 		}
 	})
 }

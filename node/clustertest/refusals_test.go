@@ -50,7 +50,7 @@ func TestRefusalNamesSlowDisk(t *testing.T) {
 		d.startAll(names...)
 		syncTime.Store(int64(4 * time.Second))
 		d.kill(d.get("larry").Status().Group.Leader)
-		time.Sleep(5 * time.Second) // the candidate has synced its vote, but the other voter hasn't
+		time.Sleep(5 * time.Second) // wait until the candidate has synced its vote but the other voter hasn't
 		for _, n := range d.living() {
 			if problem := n.Status().Group.Problem; !strings.Contains(problem, "is slow: a sync takes 4.0 s") {
 				t.Errorf("the problem of %s is %q", n.Name(), problem)

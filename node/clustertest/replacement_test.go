@@ -110,8 +110,7 @@ func TestPodRestartsElsewhere(t *testing.T) {
 		t.Logf("admitted by Serf after %v more", took)
 		time.Sleep(35 * time.Second)
 		l.settled(0)
-		// memberlist may hear of the old process's death after it has accepted the new one, and briefly mark the node
-		// as failed.
+		// Tolerate a brief failure, because memberlist may hear of the old process's death after it has accepted the new one.
 		got := gary.received(node.NodeFailed, node.NodeJoined, node.NodeLeft)
 		if len(got) > 0 {
 			switch {
@@ -129,8 +128,8 @@ func TestPodRestartsElsewhere(t *testing.T) {
 	})
 }
 
-// If a second larry takes the name while the first is briefly unreachable, the first must get it back unless SWIM has
-// declared it dead. The second must then exit with an explanation, and the vehicles it recorded must survive.
+// If a second larry takes the name while the first is unreachable but not yet declared dead, the first must get the
+// name back. The second must then exit with an explanation, and the vehicles it recorded must survive.
 func TestSilentNodeRegainsName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		configurePods(l)

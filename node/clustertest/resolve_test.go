@@ -162,7 +162,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 	})
 }
 
-// A loadBalancer is a transport that redirects dials of addr to each of nodes in turn.
+// A loadBalancer is a transport that distributes connections to addr over several nodes, round-robin.
 type loadBalancer struct {
 	member.Transport
 	addr  string

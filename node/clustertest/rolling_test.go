@@ -138,7 +138,7 @@ func (l *lab) pollReadiness(n *testNode) (end func() string) {
 	}
 }
 
-// A partitioned node must still pass its liveness and readiness checks.
+// A partitioned CRDT node must still pass its liveness and readiness checks.
 func TestAliveWhileCutOff(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.cluster("larry", "gary", "harry")[0]

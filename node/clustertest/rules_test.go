@@ -19,11 +19,11 @@ import (
 	"parking/node/member"
 )
 
-// A fact records an event, such as the loss of most Raft logs, after which the manual guarantees less.
+// A fact records an event that weakens the manual's guarantees, such as the loss of most Raft logs.
 type fact string
 
-// Two other documented limitations need no fact. A node can always be found, because the --join target is up at the end
-// of each phase. And it never loses its name (see lostname_test.go), because it never runs twice at once.
+// Two other documented limitations can't arise here. Every node can be found, because the --join target is up at the
+// end of each phase. And no node loses its name (see lostname_test.go), because its processes never overlap.
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
@@ -93,7 +93,8 @@ func (s *sim) checkCalmAnswer(x *request) {
 	}
 	if !x.node.isEnding.Load() {
 		s.failf("calm", "%v", x)
-	} else if s.isRaft() && s.disk != "none" { // the request may still commit, and reach the restarted node only in a snapshot
+	} else if s.isRaft() && s.disk != "none" {
+		// The request may still commit, yet appear in no history if the restarted node receives it in a snapshot.
 		s.note(recordGone)
 	}
 }
@@ -108,7 +109,7 @@ func (s *sim) checkBootstrap(founder *testNode) {
 	}
 }
 
-// commonEntries returns the entries of the vehicles parked on nodes[0], omitting any that some node hasn't seen.
+// commonEntries returns the entries that every node has seen, for the vehicles that nodes[0] lists as parked.
 func commonEntries(nodes []*testNode) []crdt.Dot {
 	var entries []crdt.Dot
 	for _, dots := range nodes[0].EntryDots() {
@@ -179,7 +180,7 @@ func (s *sim) checkJoin(n *testNode) {
 }
 
 // During a burst, writers send directly to every member, so a change must reach more than eight nodes in one hop, which
-// plain gossip can't do. A relayed copy can overtake the direct one, so only one of the last ten changes has to pass.
+// plain gossip can't do. A relayed copy can overtake the direct one, so one such change among the last ten is enough.
 func (s *sim) checkBusy() {
 	var recent [][]byte
 	s.running()[0].Agent.Route(func(payload []byte) bool {
@@ -220,7 +221,7 @@ func (s *sim) checkStep() {
 }
 
 // A healed cluster must converge on one membership and one lot, with each gate running on exactly one node, and stay
-// that way. Concurrent steps can leave nodes with different faults, so checkRecovery heals those node by node.
+// that way. Concurrent steps can leave nodes with different faults, so checkRecovery then heals each node separately.
 func (s *sim) checkRecovery() {
 	since := time.Now()
 	limit := recoveryTimeout + stableFor
@@ -383,7 +384,7 @@ func (s *sim) checkVerdict(n *testNode) {
 func (s *sim) lacksEvidence(finding string) bool {
 	causes := map[string]bool{
 		"histor":                    s.is(historyGone) || s.is(recordGone),
-		"ran on":                    s.is(historyGone), // a gate's other owners may have left no history
+		"ran on":                    s.is(historyGone), // without an owner's history, a gate can appear to have run on no node, or on two
 		"a slow sync may have lost": s.has[powerCuts] && (s.disk == "slow" || s.has[hangs]),
 		"cannot judge this":         s.isRaft() && (s.is(hiddenFault) || s.is(logsGone) || s.disk == "slow"),
 	}

@@ -22,7 +22,7 @@ const (
 	scaleIdle    = 15 * time.Second       // length of each sample of idle traffic
 	scaleRepeats = 3                      // how many changes and joins to average over
 
-	scaleIdleRate = 2.5 // packets per second; a node that only probes and acks sends fewer
+	scaleIdleRate = 2.5 // packets per second below which a node counts as idle, sending only probes and acks
 )
 
 // TestScale prints the traffic per node in a large cluster, with the LAN profile and default intervals. It is really a
@@ -79,8 +79,8 @@ func measureScale(t *testing.T, l *lab, size int) {
 	})
 	meter.ignoresLists.Store(true)
 
-	// An action's cost excludes idle traffic. That declines as connections get established, so costOf samples it before
-	// and after, and subtracts the mean.
+	// Idle traffic declines as connections get established, so costOf samples it before and after an action, and
+	// subtracts the mean.
 	measureIdle := func() trafficCount { return meter.during(func() { time.Sleep(scaleIdle) }).per(scaleIdle.Seconds()) }
 	idle := measureIdle()
 	latestIdle := idle
@@ -116,7 +116,8 @@ func measureScale(t *testing.T, l *lab, size int) {
 	printRow("one join", join)
 	table.Flush()
 
-	// Freeze the network to make shutdown cheap: each stopping node tries to hand its lot over to all the others.
+	// Freeze the network to make shutdown cheap. Otherwise each stopping node would try to hand its lot over to all the
+	// others.
 	for _, n := range l.living() {
 		n.host.Freeze(true)
 	}

@@ -14,8 +14,8 @@ import (
 
 const scriptPort = 7946
 
-// launchScript launches a node as a script run would, in the case where the --join node is down and the script has
-// taken its port. The node's --join address therefore leads back to itself.
+// launchScript launches a node configured to run a script. The --join target is down and this node has taken its port,
+// so the --join address leads back to the node itself.
 func (l *lab) launchScript(name string, hasDisk bool) *testNode {
 	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, hasDisk) }
 	defer func() { l.beforeRun = nil }()
@@ -116,7 +116,7 @@ func TestScriptAtItsJoinAddressTakesNoVoteToItsDisk(t *testing.T) {
 }
 
 // A script's node must not take a stopped member's name. That member couldn't restart meanwhile, and a Raft leader
-// would conclude that it had lost its disk and remove it as a voter.
+// would remove it as a voter, believing that its disk was lost.
 func TestScriptAtItsJoinAddressAvoidsMembersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger   string

@@ -163,8 +163,8 @@ func TestSettingsRaceWithMoves(t *testing.T) {
 	})
 }
 
-// A joiner must adopt the cluster's settings. It must print a notice about a setting that it discards only if the user
-// gave it explicitly.
+// A joiner must adopt the cluster's settings, and print a notice only when that overrides a value that the user gave
+// explicitly.
 func TestJoinerAdoptsSettings(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Spaces = node.Setting{Value: 10, Given: true} })

@@ -9,8 +9,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Members keep dialling larry's address after it is gone, even when moe takes the port. Those dials must not count as refused
-// connections at moe, except for a few if moe has a different cookie. The members must still find larry when it returns.
+// After larry is gone, the members keep dialling its address, where moe now listens. moe must not count those dials as
+// refused connections, except for a few if it has a different cookie. The members must still find larry when it returns.
 func TestSuccessorAtFormerAddress(t *testing.T) {
 	for what, c := range map[string]struct {
 		change       func(*node.Config)

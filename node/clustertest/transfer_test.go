@@ -53,7 +53,7 @@ func TestJoinerReceivesFullState(t *testing.T) {
 	})
 }
 
-// Several nodes could send the full state, but only one may.
+// A joiner must be sent the full state only once, although several members could send it.
 func TestJoinerReceivesStateOnce(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "curly")
@@ -176,7 +176,7 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 			}
 			l.crash("harry")
 			t.Logf("died after %v of %v with %d vehicles", at, took, harry.Spaces().Taken)
-			if l.rand.IntN(2) == 0 { // otherwise restart immediately, perhaps before the crash is noticed
+			if l.rand.IntN(2) == 0 { // sometimes skip the wait, so that harry may restart before the crash is noticed
 				time.Sleep(time.Duration(l.rand.Int64N(int64(time.Second))))
 			}
 			port += l.rand.IntN(2)
@@ -195,11 +195,11 @@ func TestJoinerCrashesDuringTransfer(t *testing.T) {
 // largeLotSize is enough vehicles for a state transfer to take more than one message.
 const largeLotSize = 30000
 
-// largeLot starts larry and gary with a lot in which stay vehicles are parked. It adds enough other entries and exits that a
+// largeLot starts larry and gary, and parks the given number of vehicles. It adds enough other entries and exits that a
 // joiner is sent the full state instead of a delta (see crdt.Document.Since). It returns how long gary took to join.
 func (l *lab) largeLot(stay int) time.Duration {
 	l.t.Helper()
-	l.disturbGossip(1, 0, 0) // otherwise Serf would replay recent events to joiners
+	l.disturbGossip(1, 0, 0) // drop all gossip, or Serf would replay recent events to joiners
 	larry := l.start("larry")
 	if err := larry.SetSpaces(l.t.Context(), 2*stay); err != nil {
 		l.t.Fatal(err)

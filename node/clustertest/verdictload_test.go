@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// loadCars loads plate(0) through plate(count-1), and sets the lot to count spaces.
+// loadCars uses "load" to park count vehicles, starting with plate(0), and sets the capacity to match.
 func (l *lab) loadCars(n *testNode, count int) {
 	l.t.Helper()
 	var all []lot.Vehicle
@@ -22,8 +22,8 @@ func (l *lab) loadCars(n *testNode, count int) {
 	l.must(err)
 }
 
-// The verdict must account for vehicles that are added by "load", exit, and are loaded again. By then the log no longer
-// holds their original entries, so only the history of the exits says which vehicles they were.
+// The verdict must account for vehicles that are added by "load", then leave, and are loaded again. By then the log no
+// longer holds their original entries, so only their recorded exits identify them.
 func TestVerdictAfterLoad(t *testing.T) {
 	const cars = 30
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
@@ -61,7 +61,7 @@ func TestVerdictAfterLoad(t *testing.T) {
 	}
 }
 
-// The verdict must count vehicles added by "load", even when it runs on a node that a partition has kept them from reaching.
+// The verdict must count vehicles added by "load", even on a node that hasn't received them because of a partition.
 func TestVerdictOnLoadBehindPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

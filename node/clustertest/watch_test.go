@@ -24,7 +24,7 @@ type viewer struct {
 	events []watch.Event
 }
 
-// view connects a viewer to hub. read is hub.Read or hub.ReadWithPast.
+// view connects a viewer to hub. The read argument is hub.Read or hub.ReadWithPast.
 func view(t *testing.T, hub *watch.Hub, read func(ctx context.Context, after uint64) ([]watch.Line, error)) *viewer {
 	ctx, cancel := context.WithCancel(t.Context())
 	v := &viewer{close: cancel}

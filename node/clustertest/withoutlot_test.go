@@ -73,7 +73,7 @@ func TestSilentNeighbourMayHaveLot(t *testing.T) {
 	}
 }
 
-// withMore is a directory that also lists the neighbours in more, until they die.
+// withMore is a directory that lists extra neighbours last, until they die.
 type withMore struct {
 	directory
 	more []node.Neighbour
@@ -109,8 +109,8 @@ func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	}
 }
 
-// An unresponsive neighbour may have a newer lot. A node must wait for it even if the node has a lot on disk, or meets
-// another node that has just restarted from disk.
+// An unresponsive neighbour may hold a newer copy of the lot. A node must wait for that neighbour despite having its
+// own copy on disk, and even after meeting another node that has just restarted from disk.
 func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		ann, disks := l.start("ann"), map[string]*disk.Memory{"ben": {}, "cay": {}}
@@ -210,8 +210,8 @@ func TestReadinessNamesLastingCause(t *testing.T) {
 	})
 }
 
-// Two nodes restart without the lot. They know of a third node only from a "partition --keep" fault, and its machine is
-// gone for good. A user who follows the advice in their readiness messages must end up with a new lot.
+// Two nodes restart without the lot. Only a "partition --keep" fault tells them of a third node, whose machine is gone
+// for good. A user who follows the advice in their readiness messages must be able to start a new lot.
 func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")

@@ -13,8 +13,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// mistakes holds ways to start a node with a wrong flag. A wrong --cluster or --ledger keeps the node from starting;
-// see TestDirectoryRefusesWrongStart.
+// mistakes holds ways to start a node with a wrong flag. It omits --cluster and --ledger, where a mistake prevents
+// startup (see TestDirectoryRefusesWrongStart).
 var mistakes = map[string]func(l *lab, name string) *testNode{
 	"no data": func(l *lab, name string) *testNode { return l.start(name, func(c *node.Config) { c.Data = nil }) },
 	"other data": func(l *lab, name string) *testNode {
@@ -95,8 +95,8 @@ func (l *lab) newNodeError(name string, data disk.FS, change func(*node.Config))
 	return err
 }
 
-// A node must refuse a data directory written with a different --cluster or --ledger, but only once a user has changed
-// the lot in it.
+// A node must refuse a data directory written with a different --cluster or --ledger, unless no user has ever changed
+// the stored lot.
 func TestDirectoryRefusesWrongStart(t *testing.T) {
 	for flag, change := range map[string]func(*node.Config){
 		"--cluster parking": func(c *node.Config) { c.Cluster = "garage" },
@@ -133,7 +133,7 @@ func TestCopyOfVoterIsRefused(t *testing.T) {
 				d := l.addDisks(node.RaftLedger, segmentSize)
 				mustEnter(t, d.startAll("larry", "gary", "harry")[0], "ABC 123")
 				d.settled(time.Second)
-				for _, name := range []string{"mary", "harry"} { // a new name, and another voter's
+				for _, name := range []string{"mary", "harry"} { // an unused name, then another voter's name
 					copied := d.byName["gary"].AfterKill()
 					text, _ := copied.Read("format")
 					f, _ := copied.Open("format")
