@@ -115,7 +115,7 @@ func TestTiesAreFair(t *testing.T) {
 		for o := lot.GateID(1); o < g; o++ {
 			holders[o] = alive[int(o)%3]
 		}
-		if g%3 == 1 { // the gates before g are evenly spread, so g is a tie
+		if g%3 == 1 { // the lower-numbered gates are evenly spread, so all hosts tie for g
 			first[Place(int(g), alive, holders)[g]]++
 		}
 	}
