@@ -146,7 +146,7 @@ func BenchmarkSince(b *testing.B) {
 	})
 }
 
-// BenchmarkState measures State, during which the document can't be written to.
+// BenchmarkState measures how long a call to State holds up writers.
 func BenchmarkState(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -156,7 +156,6 @@ func BenchmarkState(b *testing.B) {
 	})
 }
 
-// BenchmarkEncode encodes a full state and reports its size per vehicle.
 func BenchmarkEncode(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		d, _ := filledDocument(NewReplica("curly", 1), n)
@@ -175,7 +174,6 @@ func BenchmarkEncode(b *testing.B) {
 	})
 }
 
-// BenchmarkDecode decodes a full state and joins it into an empty document.
 func BenchmarkDecode(b *testing.B) {
 	forEachSize(b, func(b *testing.B, n int) {
 		from, _ := filledDocument(NewReplica("curly", 1), n)

@@ -32,7 +32,7 @@ func TestChainOverReplicasDeliveredBackwardsLeavesNothing(t *testing.T) {
 	s1 := a.Enter(t0, "ABC", 1)
 	b.Join(s1)
 	s2 := b.Enter(t0, "ABC", 2)
-	c.Join(s2) // c never receives s1
+	c.Join(s2) // c never receives s1, so its exit supersedes only s2
 	s3 := c.Exit(t0, "ABC", 3)
 	permutations([]Mutation{s1, s2, s3}, func(ms []Mutation) {
 		d := docWith(NewReplica("shemp", 4), ms...)

@@ -84,8 +84,8 @@ func TestNewStampIsHigherThanThoseSeen(t *testing.T) {
 	}
 }
 
-// Every replica must show the time at which a vehicle entered according to the clock of the replica that recorded it,
-// however wrong that clock is. Times outside the encodable range are clamped.
+// A vehicle's entry time comes from the clock of the replica that recorded it. Every replica must show that time,
+// however wrong it is. Times outside the encodable range are clamped.
 func TestSinceIsTheWallTimeOfTheOrigin(t *testing.T) {
 	for _, tc := range []struct{ clock, shown time.Time }{
 		{t0.AddDate(-30, 0, 0), t0.AddDate(-30, 0, 0)},

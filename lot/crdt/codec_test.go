@@ -227,7 +227,7 @@ func TestMutationOfAnUnknownKindStaysUnseen(t *testing.T) {
 	verify(t, b, modelOf(ms...))
 }
 
-// An exit is sent without its plate, so Check must recover it from the superseded entry.
+// An exit that supersedes an entry is sent without its plate, so Check must recover the plate from that entry.
 func TestCheckAddsThePlateToAnExit(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)

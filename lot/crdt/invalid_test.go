@@ -10,7 +10,7 @@ import (
 	"parking/lot"
 )
 
-// Each case in invalid corrupts one of the sample mutations so that it can still be parsed, but its value is invalid.
+// Each of these cases gives one sample mutation an invalid value, but leaves the delta parseable.
 var invalid = map[string]struct {
 	at     int // index into sampleMutations()
 	change func(m *Mutation)
@@ -31,8 +31,8 @@ var invalid = map[string]struct {
 	"register's value too big": {4, func(m *Mutation) { m.Value = make([]byte, MaxValue+1) }},
 }
 
-// Decode must replace a mutation that has an invalid value with an exit that has the same dot and supersedes the same
-// dots. The rest of the delta must be unaffected.
+// If a mutation has an invalid value, Decode must turn it into an exit, keeping its dot and the dots that it
+// supersedes. The rest of the delta must be unaffected.
 func TestInvalidValueIsLeftOut(t *testing.T) {
 	for name, c := range invalid {
 		t.Run(name, func(t *testing.T) {
@@ -110,8 +110,8 @@ func recodeInvalidState(t *testing.T, s *State) *State {
 	return st.State()
 }
 
-// A value of an unknown kind in a state must be skipped without marking its dot as seen. The other values must still be
-// joined.
+// If a full state contains a value of an unknown kind, the receiver must skip that value without marking its dot as
+// seen. The other values must still be joined.
 func TestNewerValueInAState(t *testing.T) {
 	p := validState()
 	newer := p.live[0]

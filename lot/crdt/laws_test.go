@@ -87,7 +87,7 @@ func TestJoinOfStatesIsASemilattice(t *testing.T) {
 	})
 }
 
-// Mutations must have the same effect whether they arrive individually or as part of a state.
+// Mutations must have the same effect whether they arrive individually or in a full state transfer.
 func TestStatesAndMutationsMix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := drawHistory(t)

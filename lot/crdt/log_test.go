@@ -19,7 +19,7 @@ func TestLogNeverExceedsItsBound(t *testing.T) {
 			}
 			for i := range 1000 {
 				m := origins[i%replicas].Enter(t0, "A", 1)
-				if i%5 != 0 { // d misses every fifth mutation
+				if i%5 != 0 { // skip every fifth mutation, to leave gaps
 					d.Join(m)
 				}
 				if size := d.log.size; size > max(capacity, 1) {

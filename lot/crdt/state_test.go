@@ -29,7 +29,7 @@ func TestStateRemovesValuesThatItsSenderRemoved(t *testing.T) {
 	a := doc(curly)
 	left := a.Enter(t0, "LEFT", 1)
 	b := docWith(larry, left)
-	b.Enter(t0, "OWN", 2) // a never sees this entry, so it must survive
+	b.Enter(t0, "OWN", 2) // the sender never sees this entry, so it must survive
 	a.Exit(t0, "LEFT", 1)
 	a.Enter(t0, "NEW", 1)
 	if got, want := b.JoinState(a.State()), (Merge{Added: 1, Removed: 1}); got != want {
@@ -172,7 +172,7 @@ func TestReturnedConflictsDoNotChange(t *testing.T) {
 func TestCheckRefusesDotsThatTheReplicaNeverIssued(t *testing.T) {
 	a := doc(curly)
 	issued := a.Enter(t0, "A", 1)
-	twin := docWith(curly, issued) // impersonates a, with the same name and incarnation
+	twin := docWith(curly, issued) // an impostor with the same name and incarnation
 	forged, beyond := twin.Enter(t0, "B", 1), twin.Enter(t0, "C", 1)
 	exit := docWith(larry, issued, forged).Exit(t0, "B", 1)
 	honest := doc(moe).Enter(t0, "HONEST", 1)

@@ -81,7 +81,7 @@ func TestStateForAPeerHasOnlyNewValues(t *testing.T) {
 		if b.Taken() != a.Taken()+1 || !b.Covers(a.Version()) {
 			t.Errorf("a peer that has seen %d has %d vehicles, not %d", seen, b.Taken(), a.Taken()+1)
 		}
-		// A different peer, which hasn't seen the omitted values, must reject such a state.
+		// A peer that hasn't seen the omitted values must reject a state that was tailored to another replica.
 		state = recodeState(t, a.State().For(a.Version()))
 		c := doc(moe)
 		if err := c.CheckState(state); !isMalformed(err) {
@@ -150,10 +150,10 @@ type plainState struct {
 	version           *wire.Version
 	live              []Mutation
 	held, early       []Dot
-	rawHeld, rawEarly []byte // if set, used instead of encoding held and early
+	rawHeld, rawEarly []byte // if set, these bytes replace the encoding of the two fields above
 }
 
-// validState returns a well-formed state with entries and registers, and with dots in both held and early.
+// validState returns a well-formed state that has entries, registers, held dots and early removals.
 func validState() plainState {
 	a := docWith(moe, sampleMutations()...)
 	m := doc(NewReplica("shemp", 4)).Exit(t0, "X", 1)

@@ -212,7 +212,7 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 			return fmt.Sprintf("%+v, which is %+v", tr, mu)
 		}
 		if tr.Live {
-			if last := len(live) - 1; last < 0 || live[last].Dot != tr.Dot { // Traces lists the winner last, whereas live lists it first
+			if last := len(live) - 1; last < 0 || live[last].Dot != tr.Dot { // Traces lists the winner last, but the model lists it first
 				return fmt.Sprintf("%v is live or out of turn", tr.Dot)
 			}
 			live = live[:len(live)-1]
@@ -242,7 +242,7 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 	return ""
 }
 
-// BenchmarkTraces measures Traces on a full log. The document can't be written to during the call.
+// BenchmarkTraces measures how long Traces holds up writers when the log is full.
 func BenchmarkTraces(b *testing.B) {
 	d, o := New(moe, DefaultLog), doc(curly)
 	for i := range DefaultLog / 2 {

@@ -30,7 +30,7 @@ var plateModel = porcupine.Model{
 	Step: func(in, input, output any) (bool, any) {
 		isIn, command := in.(bool), input.(string)[0]
 		switch output {
-		case nil: // unknown outcome: if the write never took effect, Porcupine can order it last
+		case nil: // outcome unknown; assume success, since Porcupine can order a lost write last
 			return true, command == '+'
 		case "ok":
 			return isIn == (command == '-'), command == '+'
@@ -95,7 +95,7 @@ func (w *world) tick() int64 {
 	return int64(w.count)
 }
 
-// checkHistory fails the test unless the history is linearizable and at least wanted requests were answered.
+// checkHistory fails the test unless the history is linearizable and includes at least the given number of answered requests.
 func (w *world) checkHistory(wanted int) {
 	w.t.Helper()
 	answered := 0

@@ -113,8 +113,8 @@ func TestPeerWithIDOfLeader(t *testing.T) {
 	}
 }
 
-// The process that bootstrapped the group pauses while promoting a second voter, for so long that the voter gives up
-// and leaves. On resuming, the founder must not wait for that voter forever.
+// If a group's founder pauses while promoting a second voter, that voter may give up and leave. After resuming, the
+// founder must not wait for it forever.
 func TestFounderPauses(t *testing.T) {
 	play(t, 60, func(w *world) {
 		var founder *proc

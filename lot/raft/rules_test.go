@@ -241,8 +241,8 @@ func TestWhoFoundsGroup(t *testing.T) {
 }
 
 // A member must leave its group if the group has dissolved or too many voters have left. If the group has never had two
-// voters, the member must also leave when the founder dies, or on meeting a group that is older or in use. If another
-// group outranks its own, it must leave only if its log is empty.
+// voters, the member must also leave when the founder dies, or on meeting a group that is older or in use. When an
+// established group is superseded, a member must stay unless its log is empty.
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)

@@ -34,7 +34,6 @@ type world struct {
 	onStop   func(*proc)   // called when a member stops with an error; if nil, the test fails
 }
 
-// A proc is a simulated process.
 type proc struct {
 	*GroupMember
 	number   int

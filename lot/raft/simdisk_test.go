@@ -16,7 +16,7 @@ type testDisk struct {
 	syncing      int // number of additional records covered by the sync in progress
 	maxRecords   int // record count at which NeedsSnapshot returns true
 	isCompacting bool
-	failsIn      int  // if positive, counts down the syncs, and the one that reaches 0 fails
+	failsIn      int  // if set to n > 0, the nth sync from now fails
 	isBusy       bool // a write is in progress; tests set this to simulate a hung disk
 }
 
@@ -73,7 +73,7 @@ func (d *testDisk) copy(count int) *testDisk {
 	return &testDisk{world: d.world, records: slices.Clone(d.records[:count]), synced: count, maxRecords: d.maxRecords}
 }
 
-// newDisk returns an empty disk, which has an even chance of needing frequent snapshots.
+// newDisk returns an empty disk. Half the time, it is one that asks for frequent snapshots.
 func (w *world) newDisk() *testDisk {
 	return &testDisk{world: w, maxRecords: []int{50, 1e9}[w.rng.IntN(2)]}
 }

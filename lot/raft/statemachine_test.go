@@ -20,7 +20,7 @@ func (s *testState) IsFromUser(command []byte) bool { return command[0] != '!' }
 func applyTest(plates map[string]bool, command string) string {
 	plate := command[1:]
 	switch {
-	case command[0] == '!': // opening the lot is a no-op
+	case command[0] == '!': // "!open" initializes the lot, which is a no-op here
 	case command[0] == '+' && plates[plate]:
 		return "in"
 	case command[0] == '+' && len(plates) >= testSpaces:
