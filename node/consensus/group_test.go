@@ -165,7 +165,7 @@ func (g *group) connect(name string) *endpoint {
 	return e
 }
 
-// A pushHandler forwards messages to push, and fails the test if one is refused.
+// A pushHandler passes each message to its push function, and fails the test if one is refused.
 type pushHandler struct {
 	t    *testing.T
 	name string
@@ -178,7 +178,7 @@ func (r pushHandler) Refuse(what, from string, err error) {
 	r.t.Errorf("%s refuses a %s of %s: %v", r.name, what, from, err)
 }
 
-// serve starts a peer server that delivers incoming messages to push.
+// serve starts a peer server that calls push for each incoming message.
 func (e *endpoint) serve(t *testing.T, push func(context.Context, *wire.PushRequest) error) {
 	r := pushHandler{t, e.Self.Node, push}
 	handlers := peer.Handlers{Calls: wireconnect.UnimplementedPeerHandler{}, Pushes: r, Refusals: r}
@@ -231,7 +231,7 @@ func (g *group) awaitQuorum() {
 	})
 }
 
-// withGroup starts three nodes and calls f once they all accept requests. The stop function shuts them down concurrently.
+// withGroup starts three nodes and calls f once they all accept requests. f can call stop to shut them down concurrently.
 func withGroup(t *testing.T, f func(t *testing.T, network *simnet.Network, nodes []*groupNode, stop func())) {
 	t.Helper()
 	inGroup(t, func(t *testing.T, g *group) {

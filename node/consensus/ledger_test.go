@@ -19,8 +19,8 @@ import (
 	"parking/node/member"
 )
 
-// The group must stay available as each node in turn dies or leaves and is restarted, and each new process must receive the
-// whole lot. The survivors must announce a new leader once if the stopped node was the leader, and otherwise not at all.
+// The group must stay available as each node in turn dies or leaves and is restarted, and each new process must receive every
+// vehicle. The survivors must announce a new leader once if the stopped node was the leader, and otherwise not at all.
 func TestNodesRestartAgainAndAgain(t *testing.T) {
 	inGroup(t, func(t *testing.T, g *group) {
 		all := []string{"gary", "harry", "larry"}
@@ -313,7 +313,7 @@ func TestTwoLots(t *testing.T) {
 }
 
 // A member that has never answered might already belong to a Raft group. The other nodes must not bootstrap a second
-// group until they know that the member is dead, even if Serf lists it as failed.
+// group until they know that the member is dead. It is not enough for Serf to list it as failed.
 func TestNoGroupBesideUnheardMember(t *testing.T) {
 	for _, status := range []member.Status{member.Alive, member.Failed} {
 		inGroup(t, func(t *testing.T, g *group) {

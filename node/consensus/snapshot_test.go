@@ -60,7 +60,7 @@ func TestSnapshotInParts(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		before    []*wire.GroupFrame
-		isRefused bool // whether the last part in before is rejected
+		isRefused bool // whether the last of those parts must be rejected
 	}{
 		"complete":                    {},
 		"a lost part":                 {[]*wire.GroupFrame{a[0], a[2]}, true},

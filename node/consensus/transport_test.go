@@ -100,8 +100,8 @@ func TestEachFieldOfFrame(t *testing.T) {
 	}
 }
 
-// If a node without a lot can see several lots, it must point the user to a peer in the oldest one, and always to the
-// same peer.
+// If a node can see several other established Raft groups, it must point the user to a peer in the oldest one, and
+// always to the same peer.
 func TestKeeperHasOldestLot(t *testing.T) {
 	n := newTransport(Config{})
 	if got := n.peerInOtherGroup(); got != "" {
@@ -113,7 +113,7 @@ func TestKeeperHasOldestLot(t *testing.T) {
 	} {
 		n.nodes[name] = &peerNode{name: name, peer: p}
 	}
-	for range 20 { // map iteration order is random
+	for range 20 { // repeat, because map iteration order is random
 		if got := n.peerInOtherGroup(); got != "harry" {
 			t.Fatalf("%q keeps the lot, want harry", got)
 		}
