@@ -36,7 +36,7 @@ func TestMessagesAreCounted(t *testing.T) {
 				for i := range count {
 					ms = append(ms, gary.Enter(time.Now().Add(-time.Minute), lot.Plate(fmt.Sprint(round, i)), 1))
 				}
-				for again := range 2 { // everything arrives twice
+				for again := range 2 { // the second time, the changes must count as known
 					merged, applied = nil, nil
 					d := Delivery{Way: way, From: "gary", Asked: time.Now(), Bytes: 99}
 					if err := larry.Merge(append([]crdt.Mutation{forged}, ms...), d); err == nil {
@@ -75,7 +75,7 @@ func TestMergedStateIsAnnounced(t *testing.T) {
 		if c.Whole {
 			merges = append(merges, c)
 			for range c.Seen {
-				break // a listener may stop early
+				break // the iterator must let a listener stop early
 			}
 			seen := make(map[lot.Host]uint64)
 			for h, s := range c.Seen {

@@ -22,7 +22,7 @@ func TestMergeStateWithoutVehicles(t *testing.T) {
 	var applied []event.Applied
 	bus.Applied.Attach(func(a event.Applied) { applied = append(applied, a) })
 	changed := larry.changed.Next()
-	for range 2 { // the second time, nothing is new
+	for range 2 { // the second merge adds nothing, so it must not emit an event
 		if err := larry.MergeState(gary.State(), Delivery{From: "gary"}); err != nil {
 			t.Fatal(err)
 		}

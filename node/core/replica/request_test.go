@@ -341,7 +341,8 @@ func TestReplicaBeginsAgain(t *testing.T) {
 	apply := func(step int, r lot.Request, replicas ...*Store) {
 		t.Helper()
 		for _, l := range replicas {
-			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // a small step sets the wall clock back to 1970
+			// The step argument is a Unix time in milliseconds, so small values set the clock back to 1970.
+			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil {
 				t.Fatal(err)
 			}
 		}

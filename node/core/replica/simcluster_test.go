@@ -58,7 +58,7 @@ func (w *simWorld) crash(r *simReplica) {
 	w.record(opCrash, r, 0)
 }
 
-// startAlone makes r bootstrap a lot, like a node that finds no cluster to join.
+// startAlone makes r bootstrap its own lot, like a node that finds no cluster to join.
 func (w *simWorld) startAlone(r *simReplica) {
 	if setting(r.doc, keyGates) == 0 {
 		w.writeSetting(r, keyGates, 4, true)

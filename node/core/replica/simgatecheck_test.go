@@ -92,7 +92,7 @@ func (w *simWorld) checkGates(up []*simReplica) {
 	}
 }
 
-// checkPlacement returns where r would place the gates if only the hosts in alive were up. It checks that each gate
+// checkPlacement returns where r would place the gates if only the given hosts were up. It checks that each gate
 // without an owner goes to a host with the fewest gates, and that Spread would balance the hosts to within one gate.
 func (w *simWorld) checkPlacement(r *simReplica, total int, alive []gates.Host) map[lot.GateID]gates.Host {
 	held := gates.Holders(readSite(r.doc), gates.Live(r.view))
@@ -102,7 +102,7 @@ func (w *simWorld) checkPlacement(r *simReplica, total int, alive []gates.Host) 
 	}
 	load := make(map[gates.Host]int)
 	for g, h := range held {
-		if !slices.Contains(alive, h) { // the holder has died
+		if !slices.Contains(alive, h) {
 			delete(held, g)
 			continue
 		}

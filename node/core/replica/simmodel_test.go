@@ -119,7 +119,7 @@ func (k *simModel) id(d crdt.Dot) (int32, bool) {
 	return all[d.Seq-1], true
 }
 
-// add stores m, marks the mutations in live as superseded by it, and returns m's ID.
+// add stores m, records that it supersedes the given live values, and returns m's ID.
 func (k *simModel) add(m crdt.Mutation, key int32, live []int32) int32 {
 	id := int32(len(k.mutations))
 	k.mutations = append(k.mutations, modelMutation{Mutation: m, key: key})

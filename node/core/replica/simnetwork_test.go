@@ -39,7 +39,7 @@ func (w *simWorld) deliver() {
 	p := w.packets[i]
 	to := w.replicas[p.to]
 	if w.blocked[p.from][p.to] || to.down {
-		if w.chance(500) { // the packet is lost
+		if w.chance(500) {
 			w.removePacket(i)
 		}
 		return

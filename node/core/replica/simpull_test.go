@@ -115,7 +115,6 @@ func (w *simWorld) continueTransfer(i int, broken bool) {
 	}
 }
 
-// receivePart delivers t's next part and reports whether it was the last.
 func (w *simWorld) receivePart(t *simTransfer) (done bool) {
 	if t.state == nil {
 		return w.receiveDelta(t)
@@ -154,7 +153,6 @@ func (t *simTransfer) next() (c *wire.StateChunk, last bool) {
 	return c, true
 }
 
-// joinState merges a full state into the receiver's document once all its parts have arrived.
 func (w *simWorld) joinState(t *simTransfer) {
 	s := t.stager.State()
 	if err := t.to.doc.CheckState(s); err != nil {

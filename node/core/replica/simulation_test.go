@@ -50,7 +50,7 @@ type episodeConfig struct {
 	totalWeight                  uint32
 }
 
-// A simReplica is one simulated node. Its doc must match the model for the mutations in seen.
+// A simReplica is one simulated node. Its document must match what the model predicts from the mutations it has seen.
 type simReplica struct {
 	index      int
 	self       lot.Host
@@ -61,7 +61,7 @@ type simReplica struct {
 	lastStamp  crdt.Stamp
 	skewMillis int64
 	down       bool
-	joined     bool // has pulled from the cluster, or bootstrapped a lot alone
+	joined     bool // has pulled from the cluster, or bootstrapped its own lot
 	view       []gates.Member
 	runs       []bool // runs[g] is true if this node runs gate g
 }
@@ -140,7 +140,7 @@ func (w *simWorld) recentSteps() string {
 	return b.String()
 }
 
-// chance returns true with a probability of perMille in 1000.
+// chance returns true with probability perMille/1000.
 func (w *simWorld) chance(perMille uint32) bool { return w.rng.Uint32N(1000) < perMille }
 
 func oneOf[T any](w *simWorld, all ...T) T { return all[w.rng.IntN(len(all))] }
@@ -158,10 +158,10 @@ func (w *simWorld) startEpisode() {
 		order:    w.rng.IntN(3),
 		weights:  simOpWeights,
 	}
-	if l.plates == 2 { // with so few plates, each has a long history that is slow to check
+	if l.plates == 2 { // use fewer steps, since two plates build up long histories that are slow to check
 		l.steps /= 8
 	}
-	if w.chance(12) { // occasionally use a lot so large that its state takes many chunks
+	if w.chance(12) { // occasionally use so many plates that a full state takes many chunks
 		l.plates, l.steps, l.exits, l.log = len(simPlates), 25000, 5, 8
 		l.weights[opMutate] *= 4
 	}

@@ -198,7 +198,7 @@ func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.
 	})
 }
 
-// enter records count vehicles in a single update. Their plates are plate followed by a number.
+// enter records count vehicles in a single update. Each plate is the given prefix followed by a number.
 func (n *meshNode) enter(plate string, count int) []crdt.Mutation {
 	return n.store.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for i := range count {

@@ -55,7 +55,6 @@ type fakePeer struct {
 	onPull  func(*wire.PullRequest)
 }
 
-// A fakeLane carries pushes to a fakePeer.
 type fakeLane struct {
 	*fakePeer
 	ctx context.Context
@@ -123,7 +122,7 @@ func (m *fakePeer) pushed(t *testing.T) (sizes []int) {
 	return sizes
 }
 
-// fakeGossip counts and discards broadcasts. It delivers only what the test sends on events.
+// fakeGossip counts and discards broadcasts. It delivers only what the test sends on its events channel.
 type fakeGossip struct {
 	broadcast atomic.Int64
 	events    chan []byte

@@ -125,7 +125,7 @@ func TestAllNodesLeave(t *testing.T) {
 	})
 }
 
-// While Config.DropsPushes selects one sender, that sender's pushes must fail and the others' must get through.
+// While a receiver drops one sender's pushes (Config.DropsPushes), pushes from other senders must still get through.
 // Afterwards, the receiver must catch up when a push tells it to pull. Pulling from a node that has left must fail.
 func TestDroppedPushes(t *testing.T) {
 	var dropped atomic.Value

@@ -344,7 +344,7 @@ func TestPullsWaitForEachOther(t *testing.T) {
 				d.t.Errorf("round %d: the replicator pulls from %d peers, %d at once at most, and %d pulls still run", round, len(pulls), most, running)
 			}
 			for name, own := range pulls {
-				isFirst := name < "peer-04" // only the first maxPulls peers are pulled from before requests pile up
+				isFirst := name < "peer-04" // the first maxPulls requests start immediately, so those peers get a second pull
 				if isFirst && !slices.Equal(own, []bool{true, false}) || !isFirst && !slices.Equal(own, []bool{false}) {
 					d.t.Errorf("round %d: the pulls from %s ask only for its own mutations: %v", round, name, own)
 				}
