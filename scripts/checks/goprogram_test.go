@@ -11,7 +11,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// offline returns a shell command in which the go tool can use only the module cache.
+// offline returns a command that runs script in dir, with Go's module downloads disabled.
 func offline(dir, script string) *exec.Cmd {
 	c := exec.Command("sh", "-ec", script)
 	c.Dir = dir
@@ -19,8 +19,8 @@ func offline(dir, script string) *exec.Cmd {
 	return c
 }
 
-// The steps in docs/go-programs.md must work in an empty directory. So must the "go doc" commands that it mentions, and
-// the node package's examples must compile there.
+// The steps in docs/go-programs.md must work in an empty directory. In the resulting module, the documented "go doc"
+// commands must work and the node package's examples must compile.
 func TestGoProgramInManual(t *testing.T) {
 	testkit.NeedsLong(t, "it compiles the node in a module of its own")
 	t.Parallel()
@@ -72,7 +72,7 @@ func TestGoProgramInManual(t *testing.T) {
 	run("go vet .")
 }
 
-// dirBesideClone returns an empty directory from which ../parking leads to this repository.
+// dirBesideClone returns an empty directory whose sibling, ../parking, is a symlink to this repository.
 func dirBesideClone(t *testing.T) string {
 	t.Helper()
 	clone, err := filepath.Abs(repoRoot)

@@ -63,8 +63,8 @@ func anchors(t *testing.T, root, path string) (all []string) {
 	return all
 }
 
-// Every relative link in the documentation must point to an existing file and heading. TestTour checks links to lines
-// of code.
+// Every relative link in the documentation must point to an existing file and heading. Line numbers in links to Go
+// files are left to TestTour.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	checkLinks(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")

@@ -30,7 +30,7 @@ func writeFiles(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-// On macOS, a script that uses Linux-only features must say so and exit before doing anything else.
+// On macOS, a script that uses Linux-only features must report that it needs Linux, and exit before doing anything else.
 func TestScriptsOnMacOS(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	bin := writeFiles(t, map[string]string{"uname": "#!/bin/sh\necho Darwin\n"})
@@ -46,7 +46,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 		}
 		refusing++
 		c := exec.Command("bash", filepath.Join(repoRoot, path))
-		c.Env = []string{"PATH=" + bin} // only the fake uname, so a script that carries on can't run other programs
+		c.Env = []string{"PATH=" + bin} // holds only the fake uname, so a script that fails to exit can't run other programs
 		if out, err := c.CombinedOutput(); err == nil || !regexp.MustCompile(`^`+path+` needs Linux.*\n$`).Match(out) {
 			t.Errorf("%s uses %s, and on macOS it prints %q, %v", path, use[1], out, err)
 		}

@@ -16,7 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// release lists the settings that .goreleaser.yaml may contain. Any other fails the test, as it may be a typo.
+// release lists the settings that .goreleaser.yaml may contain. Unknown keys fail the test, to catch typos.
 type release struct {
 	Version     int
 	ProjectName string `yaml:"project_name"`

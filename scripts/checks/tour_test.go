@@ -18,14 +18,14 @@ var update = flag.Bool("update", false, "correct the line numbers in the tour's 
 
 const tourPage = "docs/development/architecture.md"
 
-// tourName matches a backticked name in the code tour. The name may be a link, with a file, line range and title. An
-// arrow after it means that this function calls the next one.
+// tourName matches a backticked name in the code tour. The name may link to a file, with an optional line range and
+// title. A trailing arrow means that the named function calls the next one in the tour.
 var tourName = regexp.MustCompile("\\[?`([\\w.]+)`" + `(?:\]\(\.\./\.\./([\w/]+\.go)(#L\d+(?:-L\d+)?)?(?: "([^"]+)")?\))?(\s+→)?`)
 
 // The code tour in architecture.md must match the source: the functions it names, the calls between them and the line numbers
 // in its links. A link spans the whole function or, if it has a title, the statement that starts with that title.
 func TestTour(t *testing.T) {
-	if !*update { // -update rewrites a page that other tests read
+	if !*update { // run alone under -update, which rewrites a page that other tests read
 		t.Parallel()
 	}
 	page := readRepoFile(t, tourPage)
