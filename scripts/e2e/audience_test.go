@@ -59,7 +59,7 @@ func (d *pageDemo) start(t *testing.T) {
 	}
 }
 
-// awaitNote returns the next line of stderr that starts with begin.
+// awaitNote returns the next line of stderr that has the given prefix.
 func (d *pageDemo) awaitNote(t *testing.T, begin string) string {
 	t.Helper()
 	slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
@@ -123,7 +123,7 @@ func (d *pageDemo) awaitLife(t *testing.T, node string, turns ...string) {
 	}
 }
 
-// exec runs line at node's prompt on the page, and checks that the answer starts with want.
+// exec runs line at the given node's prompt on the page, and checks that the answer has the wanted prefix.
 func (d *pageDemo) exec(t *testing.T, node, line, want string) {
 	t.Helper()
 	if got := d.post(t, "/command", map[string]any{"node": node, "line": line}); !strings.HasPrefix(got, want) {
@@ -131,7 +131,6 @@ func (d *pageDemo) exec(t *testing.T, node, line, want string) {
 	}
 }
 
-// post sends document to path as JSON, and returns the response's Answer field.
 func (d *pageDemo) post(t *testing.T, path string, document map[string]any) string {
 	t.Helper()
 	request, err := json.Marshal(document)
@@ -199,7 +198,7 @@ larry> spaces
 		d.post(t, "/next", map[string]any{"slide": s.Number})
 	}
 	d.awaitSlide(t, "shows the end", func(s watch.Slide) bool { return s.Outcome != "" && s.Failures == 1 })
-	keyboard.Close() // EOF ends the prompt that --stay opens
+	keyboard.Close() // EOF closes the --stay prompt, so the demo exits
 	d.awaitExit(t, 1)
 }
 
@@ -211,7 +210,8 @@ func TestPageOfDemo(t *testing.T) {
 gary> await vehicle "FROM PAGE" 25s
 kill larry
 `))
-	for range 3 { // unauthorized requests must not start the session
+	// Unauthorized requests must not count as opening the page, which would start the session.
+	for range 3 {
 		if reply, err := http.Get(strings.Split(d.address, "?")[0] + "/events"); err != nil || reply.StatusCode != http.StatusUnauthorized {
 			t.Fatal(reply, err)
 		} else {

@@ -28,7 +28,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// plainHost resolves to 127.0.0.1 in the browser but isn't a secure context, so its pages get no service worker.
+// plainHost is a hostname that the test browser resolves to 127.0.0.1. Unlike that address, it isn't a secure context,
+// so its pages get no service worker.
 const plainHost = "classroom.test"
 
 // startBrowser runs headless Chromium until the test ends. It skips the test if Chromium is missing or won't start.
@@ -84,7 +85,7 @@ func openTab(t testing.TB, browser context.Context, n *pageNode) *tab {
 	return p
 }
 
-// openAddress opens any URL in a new 1440 by 900 tab. server names the page in failure messages.
+// openAddress opens a URL in a new tab of 1440 by 900 pixels. The server argument identifies the page in failure messages.
 func openAddress(t testing.TB, browser context.Context, server, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, server: server}
@@ -117,7 +118,6 @@ func (p *tab) setTheme(theme string) {
 	p.await("the page uses the theme", fmt.Sprintf("matchMedia('(prefers-color-scheme: %s)').matches && parking.theme.background === getComputedStyle(document.documentElement).getPropertyValue('--bg').trim()", theme))
 }
 
-// listen records the page's requests and errors.
 func (p *tab) listen(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

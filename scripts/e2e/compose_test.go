@@ -129,10 +129,8 @@ func (c *composition) up(names ...string) {
 	}
 }
 
-// network is the Docker network that the containers share.
 const network = "parking"
 
-// running returns views of the nodes whose containers are up.
 func (c *composition) running() (all []*nodeView) {
 	for _, name := range hostNames {
 		if k := c.containers[name]; k.inspect("{{.State.Running}}") == "true" {

@@ -60,8 +60,8 @@ func (c consoleCommand) matches(answer string) bool {
 	return regexp.MustCompile(want + `\s*$`).MatchString(answer)
 }
 
-// runConsole runs the commands from a Markdown page in shell. Each must succeed and print what the page shows. patience
-// is the timeout for each command.
+// runConsole feeds a Markdown page's commands to the given shell. Each must succeed and print what the page shows. The
+// patience argument is the timeout per command.
 func runConsole(t *testing.T, page string, shell *exec.Cmd, patience time.Duration) {
 	t.Helper()
 	in, err := shell.StdinPipe()

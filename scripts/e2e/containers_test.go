@@ -239,7 +239,6 @@ func (c *composition) measure() {
 	t.Logf("figures:\n%s", f.Render())
 }
 
-// checkIsolation checks that the container holds only the binary and licences, and that its process is unprivileged.
 func (c *composition) checkIsolation(k *container) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)

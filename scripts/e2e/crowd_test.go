@@ -33,7 +33,7 @@ type crowd struct {
 	mu          sync.Mutex // guards log
 	log         strings.Builder
 	story       string
-	hasDiffered bool // replaying the story ended with a different set of vehicles
+	hasDiffered bool // whether a replay of the story ended with a different set of vehicles
 }
 
 var crowdNames = []string{"ann", "ben", "cay", "dan", "eve"}
@@ -55,7 +55,7 @@ func (c *crowd) note(text string) {
 	fmt.Fprintf(&c.log, "%s %s\n", time.Now().Format("04:05.000"), text)
 }
 
-// types runs line at a node's prompt, logs the exchange and reports whether it succeeded.
+// types runs line at a node's prompt, logs the exchange, and reports whether the command succeeded.
 func (c *crowd) types(ctx context.Context, name, line string) bool {
 	c.note(name + "> " + line)
 	answer, err := c.ask(ctx, name, line, repl.Table)
@@ -108,7 +108,7 @@ func (c *crowd) improvise(ctx context.Context) (err error) {
 	return err
 }
 
-// randomCommand returns a command that may change the lot. Using few plates makes conflicts likely.
+// randomCommand returns a random command that may change the lot. It draws on only five plates, to make conflicts likely.
 func (c *crowd) randomCommand() string {
 	plate, gate := c.pick("A", "B", "C", `"#1"`, `"D \"4\""`), 1+c.rand.IntN(4)
 	entry, enter := fmt.Sprintf("track_entry %s %d", plate, gate), fmt.Sprintf("gate %d enter %s", gate, plate)
@@ -159,14 +159,14 @@ func (c *crowd) heal(ctx context.Context, line string) {
 	c.notePauses(ctx)
 }
 
-// notePauses drops from c.paused the nodes that "faults" doesn't list as paused.
+// notePauses removes from c.paused any node that the "faults" command no longer lists as paused.
 func (c *crowd) notePauses(ctx context.Context) {
 	faults, _ := c.ask(ctx, c.awake()[0], "faults", repl.Table)
 	c.paused = slices.DeleteFunc(c.paused, func(name string) bool { return !strings.Contains(faults, "pause "+name) })
 }
 
-// startOrEnd starts the named node if it is down, and otherwise stops or kills it. Any "kill-node" command is typed at
-// the node at, so that node is always left running.
+// startOrEnd starts the named node if it is down, and otherwise stops or kills it. The at argument names the node that
+// issues any "kill-node" command, and which is never stopped itself.
 func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a start or an end", 30*time.Second)
 	defer cancel()

@@ -63,7 +63,7 @@ type demo struct {
 	lines   *bufio.Scanner // reads stdout, the transcript
 	stderr  strings.Builder
 
-	mayHaveOldWords bool // makes wantPass accept a note on stderr that the session uses an older release's wording
+	mayHaveOldWords bool // makes wantPass tolerate the note on stderr about outdated wording in a session
 }
 
 func startDemo(t *testing.T, args ...string) *demo {
@@ -97,8 +97,8 @@ func (d *demo) run(t *testing.T) {
 	t.Cleanup(func() { _ = d.Process.Kill(); _ = d.Wait() })
 }
 
-// readUntil reads the transcript through the next line that ends in end, and fails the test if there is none. If end is
-// "", it reads to EOF. A demo that prints nothing for testkit.Patience is killed.
+// readUntil returns the transcript up to and including the next line with the given suffix, and fails the test if there
+// is none. An empty suffix reads to EOF. A demo that prints nothing for testkit.Patience is killed.
 func (d *demo) readUntil(t *testing.T, end string) string {
 	t.Helper()
 	silent := time.AfterFunc(testkit.Patience, func() { _ = d.Process.Kill() })
@@ -117,8 +117,8 @@ func (d *demo) readUntil(t *testing.T, end string) string {
 	return text.String()
 }
 
-// awaitExit waits for the demo to exit and returns the rest of the transcript. It checks the exit code, and that the
-// demo left behind no temporary files and none of the processes listed in the returned text.
+// awaitExit waits for the demo to exit and returns the rest of the transcript. It checks the exit code, that no
+// temporary files remain, and that every process whose PID is in the returned text has exited.
 func (d *demo) awaitExit(t *testing.T, code int) (transcript string) {
 	t.Helper()
 	transcript = d.readUntil(t, "")
@@ -208,7 +208,7 @@ func TestInvalidSessions(t *testing.T) {
 		{notes, notes + ": no session found on this page; put the steps in code blocks that start with ```parking"},
 		{os.TempDir(), "is a directory"},
 	} {
-		d := startDemo(t, "walkthrough", c.arg) // the valid session must not play either
+		d := startDemo(t, "walkthrough", c.arg) // one invalid session must keep even "walkthrough" from playing
 		if got := d.awaitExit(t, 1); got != "" || !strings.Contains(d.stderr.String(), c.want) || strings.Count(d.stderr.String(), "\n") != 1 {
 			t.Errorf("demo %s prints\n%s%s", c.arg, got, d.stderr.String())
 		}

@@ -109,7 +109,6 @@ func (w *pendingAwait) wait(begin time.Time) time.Duration {
 	return end.Sub(begin)
 }
 
-// await runs the node's "await" command for each condition in turn.
 func (c *container) await(conditions ...string) {
 	c.t.Helper()
 	for _, condition := range conditions {
@@ -148,7 +147,7 @@ func (c *container) awaitReady(begin time.Time) time.Duration {
 	return time.Since(begin)
 }
 
-// awaitNotReady polls /readyz until it returns 503 with the text why in the body.
+// awaitNotReady polls /readyz until it returns 503 with the given reason in the body.
 func (c *container) awaitNotReady(why string) {
 	c.t.Helper()
 	c.eventually("unready because of: "+why, func(ctx context.Context) (bool, string) {
@@ -157,7 +156,6 @@ func (c *container) awaitNotReady(why string) {
 	})
 }
 
-// awaitHealthy waits until Docker's own health check succeeds.
 func (c *container) awaitHealthy() {
 	c.t.Helper()
 	c.eventually("healthy", func(context.Context) (bool, string) {
@@ -166,7 +164,7 @@ func (c *container) awaitHealthy() {
 	})
 }
 
-// eventually polls condition until it holds. After containerTimeout it fails the test, printing the last state.
+// eventually polls until the condition is true. After containerTimeout it fails the test, printing the last state reported.
 func (c *container) eventually(what string, condition func(context.Context) (holds bool, state string)) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)

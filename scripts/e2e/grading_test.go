@@ -34,7 +34,7 @@ func TestGradingWithoutProgress(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			learn := func(arg string) (string, error) {
 				c := exec.Command(parking, "learn", "1", arg)
-				c.Env = env // no PATH either: this exercise needs neither Go nor a clone
+				c.Env = env // omits PATH, since this exercise needs neither Go nor a clone
 				c.Dir = t.TempDir()
 				out, err := c.CombinedOutput()
 				return string(out), err
@@ -60,8 +60,8 @@ func TestGradingWithoutProgress(t *testing.T) {
 	}
 }
 
-// The grader plants a bug in the user's clone, whose source may differ from the running program. If an answer fails
-// because of that difference, the grader must not credit it with finding the bug.
+// The grader plants a bug in the user's clone, whose source may differ from the running program. An answer that fails
+// in the clone even without the bug must not get credit for finding it.
 func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	t.Parallel()
 	clone := t.TempDir()
@@ -87,9 +87,9 @@ func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	}
 }
 
-// A Raft election can hide lesson 10's planted bug, and leaves the answer's last change unconfirmed when it does. The
-// judge must retry such an answer, but not one that simply misses the bug. The fake buggy program here behaves
-// correctly on the first run and fails to start on the second, so only a retry exposes it.
+// A Raft election can mask lesson 10's planted bug, in which case the session's last change goes unconfirmed. The judge
+// must then play the session again, but must not retry one that simply misses the bug. The fake buggy program here
+// works on the first run and fails to start on the second, so only a retry exposes it.
 func TestBugThatHidesOnce(t *testing.T) {
 	t.Parallel()
 	const program = `#!/bin/sh

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// When a laptop's IP address changes, its node must tell the user, and the other node must report the failure only
-// once. When the old address returns, the laptop's node must rejoin with its lot intact.
+// When a laptop's IP address changes, its node must tell the user, and the peer must report that node as failed only
+// once. When the old address returns, the node must rejoin without losing its vehicles.
 func TestMachinesChangeAddress(t *testing.T) {
 	needHosts(t)
 	t.Parallel()
@@ -36,8 +36,8 @@ func TestMachinesChangeAddress(t *testing.T) {
 	}
 }
 
-// On a Wi-Fi network with client isolation, gary and harry can reach larry, which is wired, but not each other. Both
-// must report the address they can't connect to.
+// On a Wi-Fi network with client isolation, gary and harry can reach larry, which is wired, but not each other. Each of
+// the two must report that it can't connect to the other's address.
 func TestMachinesIsolatedByNetwork(t *testing.T) {
 	needHosts(t)
 	t.Parallel()
@@ -54,7 +54,7 @@ func TestMachinesIsolatedByNetwork(t *testing.T) {
 	garys.awaitText(gary, "gary cannot connect to harry at "+n.ip("harry")+":7946")
 }
 
-// A node started before its laptop is on a network must say so, since nobody will be able to join it.
+// A node that starts on a machine with no network must warn the user, since no other machine can join it.
 func TestMachinesWithoutNetwork(t *testing.T) {
 	needHosts(t)
 	t.Parallel()

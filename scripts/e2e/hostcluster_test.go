@@ -30,8 +30,8 @@ type hostCluster struct {
 // hostNames lists the cluster's nodes. gary and harry join through larry.
 var hostNames = []string{"larry", "gary", "harry"}
 
-// startHosts starts a cluster, and waits until the nodes agree and each runs a gate. The what argument goes into
-// namespace names, so it must differ between parallel tests.
+// startHosts starts a cluster, and waits until the nodes agree and each runs a gate. The string argument becomes part
+// of the namespace names, so it must differ between parallel tests.
 func startHosts(t *testing.T, what string) *hostCluster {
 	t.Helper()
 	dir := testkit.ShortDir(t)
@@ -103,8 +103,8 @@ func (c *hostCluster) eventually(what string, condition func() bool) time.Durati
 	return time.Since(begin)
 }
 
-// watch polls condition for d, and returns the longest time for which it was false. It fails the test if condition
-// stays false for hostTimeout.
+// watch polls condition for the duration d, and returns the longest stretch during which it was false. A stretch that
+// reaches hostTimeout fails the test.
 func (c *hostCluster) watch(d time.Duration, what string, condition func() bool) (longestFailure time.Duration) {
 	c.t.Helper()
 	end := time.After(d)
@@ -126,7 +126,6 @@ func (c *hostCluster) running() []string {
 	return slices.DeleteFunc(slices.Clone(hostNames), func(name string) bool { return c.hosts[name].Exited() })
 }
 
-// agree reports whether the running nodes list exactly each other as alive, and agree on the state and the gate owners.
 func (c *hostCluster) agree() bool { return agree(c.nodeViews()) }
 
 func (c *hostCluster) equalStates() bool { return equalStates(c.nodeViews()) }

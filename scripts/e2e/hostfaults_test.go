@@ -15,7 +15,7 @@ type faultMethod struct {
 	silence   func(*hostCluster) error // drops all packets that larry sends
 	loss      func(*hostCluster) error // drops 30% of packets on every link
 	powerOff  func(*hostCluster) error // disconnects gary and kills its node
-	heal      func(*hostCluster) error // removes all faults
+	heal      func(*hostCluster) error
 }
 
 func packetFilters() faultMethod {

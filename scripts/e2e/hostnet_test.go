@@ -18,7 +18,7 @@ import (
 // A hostNetwork is a simulated LAN with no route to the real network. Each host is a network namespace whose eth0 is
 // attached to a bridge in a separate namespace.
 type hostNetwork struct {
-	prefix string   // shared by this network's namespace names, as in "parking-1234-machines-"
+	prefix string   // common prefix of the namespace names, such as "parking-1234-machines-"
 	names  []string // namespace names, without the prefix
 }
 
@@ -113,8 +113,8 @@ func (h *hostNetwork) ip(name string) string {
 	panic("there is no host " + name)
 }
 
-// filter replaces a host's nftables rules. They apply to incoming packets, because dropping an outgoing one would give
-// the sender an error.
+// filter replaces a host's nftables rules. They filter incoming packets, because dropping outgoing ones would return an
+// error to the sender instead of losing them silently.
 func (h *hostNetwork) filter(host string, rules ...string) error {
 	return h.runOn(host, `add table inet broken
 		delete table inet broken

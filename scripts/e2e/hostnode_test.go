@@ -51,7 +51,7 @@ func (h *host) watchFailures() {
 			}
 		})
 	}()
-	h.t.Cleanup(func() { <-ended }) // t.Context is cancelled by now, which stops watch
+	h.t.Cleanup(func() { <-ended }) // can't hang: t.Context is cancelled before cleanups run, which stops watch
 }
 
 // failures returns the failures reported since the last clearFailures.

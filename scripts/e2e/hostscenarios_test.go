@@ -36,7 +36,7 @@ func healAndCheck(t *testing.T, c *hostCluster, method faultMethod, r *scenarioR
 	c.eventually("all agree on one node for each gate", c.agree)
 	r.addTime(what+", healed: one owner per gate too", time.Since(begin))
 	// A node suspected during the fault can still be declared failed after the heal, so allow time for that to happen
-	// and clear.
+	// and for the cluster to recover.
 	if relapse := c.watch(2*time.Second, "all agree again", c.agree); relapse > 0 {
 		t.Logf("%s: after the heal the nodes disagreed again for %v", what, relapse)
 	}
@@ -146,8 +146,8 @@ func playOneWay(t *testing.T, c *hostCluster, method faultMethod, r *scenarioRes
 	c.watch(watchTime, "all see each other by harry", c.agree)
 	r.observe("harry passes on what they say, so all see each other alive")
 	healAndCheck(t, c, method, r, "one-way cut")
-	// Which unanswered entries got through depends on the fault method, so log them without comparing. Packet filters
-	// may let a stream's first bytes through, while parking's faults stop it immediately.
+	// A vehicle whose command got no answer may have been admitted anyway. Log these without comparing the fault methods,
+	// which differ here: packet filters may let a stream's first bytes through, while parking's faults block it immediately.
 	t.Logf("larry has these vehicles, although their entry got no answer: %s", c.hosts["larry"].unknownPlates())
 }
 

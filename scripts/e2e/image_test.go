@@ -55,8 +55,8 @@ func TestImagesAreEqual(t *testing.T) {
 	}
 }
 
-// Docker must ignore the same files as Git. If it ignored a tracked file, Go would stamp the build as modified. If it
-// copied the files that Git ignores, the build context could be large.
+// Docker must ignore the same files as Git. Omitting a tracked file would make Go stamp the build as modified, and
+// copying Git-ignored files could bloat the build context.
 func TestDockerignoreMatchesGitignore(t *testing.T) {
 	t.Parallel()
 	var want, got []string

@@ -47,9 +47,9 @@ func goVariables(t *testing.T) (env []string) {
 	return env
 }
 
-// Each lesson's sample answer must pass with real processes. Building a lesson's planted bug is slow, so that happens
-// only for the lessons named by -exercises, whose other stored answers are then graded too. Package repl/lab/tab grades
-// all answers in virtual time, but without the bugs.
+// Each lesson's sample answer must pass with real processes. Building parking with a planted bug is slow, so it is done
+// only for lessons selected with -exercises. Those lessons also have their other stored answers graded. Package
+// repl/lab/tab grades all answers in virtual time, but without the bugs.
 func TestExercises(t *testing.T) {
 	t.Parallel()
 	for _, l := range session.Lessons() {
@@ -88,8 +88,8 @@ func wantSolved(t *testing.T, l session.Lesson) {
 	}
 }
 
-// wantSolvedWithoutBug checks l's sample answer without building the planted bug. It uses the judge because
-// "parking demo" wouldn't retry when a resumed node happens to hear from its peers before running its queued command.
+// wantSolvedWithoutBug checks l's sample answer without planting the lesson's bug. A resumed node may happen to hear from its
+// peers before running its queued command, so this uses the judge, which retries in that case, rather than "parking demo".
 func wantSolvedWithoutBug(t *testing.T, l session.Lesson) {
 	t.Helper()
 	script, err := parse(sessionFile(t, l.Answer))
@@ -113,8 +113,8 @@ func judgeConfig(t *testing.T) session.Config {
 	return cfg
 }
 
-// judgeAnswers grades a lesson's stored answers. A model labelled each one right or wrong, and the label is in the file
-// name. A wrong answer ends in a "# missing:" line, whose text the rejection must contain.
+// judgeAnswers grades a lesson's stored answers. Each file name says whether the answer is right or wrong, as labelled
+// by a language model. A wrong answer ends in a "# missing:" line, whose text must appear in the rejection.
 func judgeAnswers(t *testing.T, lesson int) {
 	task, buggyExe := exercise.Of(lesson), ""
 	if task.Bug != "" {
@@ -179,8 +179,9 @@ func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	// Any input advances a slide, so the "7"s lead to the first question, which has no such choice. "1" is a wrong answer,
-	// but it plays the question's commands. Five presses of Enter then reach step 8, since "await" steps need no key.
+	// Any input advances a slide, so the "7"s lead to the first question, which rejects 7 as a choice. "1" is a wrong
+	// answer, but still plays the question's commands. Five presses of Enter then reach step 8, since "await" steps
+	// don't wait for a key.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {
@@ -189,8 +190,8 @@ func TestLessonContinues(t *testing.T) {
 		}
 	}
 	second := learnCommand(t, "1", "--ui=false")
-	// Each input line answers a question or advances a step. The lines start with "#" so that the prompt after the
-	// lesson ignores any left over.
+	// Each input line answers a question or advances a step. The lines start with "#" so that the prompt that follows
+	// the lesson treats unused ones as comments.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
 	if err != nil {
@@ -235,8 +236,8 @@ func TestWrongAnswerToExercise(t *testing.T) {
 	}
 }
 
-// Planting a bug requires a clone of the repository. Without one, grading such an exercise must say so before playing
-// anything.
+// Some exercises are graded by planting a bug in a clone of the repository. Outside a clone, grading them must fail
+// with an explanation before playing anything.
 func TestExerciseWithoutSource(t *testing.T) {
 	t.Parallel()
 	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))

@@ -66,7 +66,8 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 			c.check()
 			c.crash("ann")
 			c.start("ann")
-			// Keeping a fault writes a file in notes/, which makes ann prune the files of processes that have exited.
+			// --keep writes a file in notes/, which makes ann prune the files of exited processes. That must not make
+			// ann forget ben's pause.
 			c.must("ann", "partition ann | ben --keep")
 			c.check()
 			c.must("ann", "heal")
@@ -154,7 +155,6 @@ func (c *pauseCluster) wantAnswer(at, line, want string) {
 	}
 }
 
-// files returns the paths in the runtime directory that match pattern, and fails the test if there are none.
 func (c *pauseCluster) files(pattern string) (paths []string) {
 	c.t.Helper()
 	for _, v := range c.env {
@@ -174,7 +174,7 @@ func (c *pauseCluster) removeFiles(pattern string) {
 	}
 }
 
-// editNote rewrites the file that records the pause in the runtime directory.
+// editNote applies edit to the JSON file in the runtime directory that records the pause.
 func (c *pauseCluster) editNote(edit func(note map[string]any)) {
 	path := c.files("notes/*-pause-*")[0]
 	text, _ := os.ReadFile(path)

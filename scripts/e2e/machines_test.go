@@ -61,7 +61,7 @@ func (m *machine) command(args ...string) *exec.Cmd {
 	return c
 }
 
-// run runs parking to completion, and returns its combined output and whether it succeeded.
+// run runs parking with the given arguments until it ends. The result ok is true if the exit code was 0.
 func (m *machine) run(args ...string) (out string, ok bool) {
 	m.t.Helper()
 	b, err := m.command(args...).CombinedOutput()
@@ -98,7 +98,8 @@ func (m *machine) startNameServer(ip string) *dnstest.Server {
 	var udp net.PacketConn
 	var tcp net.Listener
 	failed := make(chan error)
-	go func() { // stays locked to its thread, so that no other goroutine runs in the machine's namespace
+	// The goroutine never unlocks its thread, so that no other goroutine ends up in the machine's namespace.
+	go func() {
 		runtime.LockOSThread()
 		failed <- func() error {
 			space, err := os.Open("/run/netns/" + m.net.prefix + m.name)
@@ -149,7 +150,7 @@ func TestMachines(t *testing.T) {
 		}
 	})
 
-	// gary can't reach a node that listens only on loopback, and must suggest a --bind flag that fixes this.
+	// If larry listens only on loopback, gary can't reach it, and must suggest a --bind flag for larry that fixes this.
 	t.Run("larry on the loopback", func(t *testing.T) {
 		larrys.t, garys.t = t, t
 		stop, _ := larrys.serve("larry")
@@ -207,7 +208,8 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	if !regexp.MustCompile(`(?m)^ (gary|harry) +` + regexp.QuoteMeta(student.net.ip(student.name)) + `:7946 +alive`).MatchString(out) {
 		t.Error("no student has joined at port 7946, for which the page opens the firewalls")
 	}
-	// After a node leaves, its name must stay reserved for the same computer, so only the student gets "moe" again.
+	// After a node leaves, its name must stay reserved for the machine that used it, so only the student's machine gets
+	// "moe" again.
 	for _, start := range []struct {
 		at   *machine
 		name string
@@ -218,8 +220,8 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	}
 }
 
-// open starts an interactive node, waits for it to print want, and leaves it idle at its prompt. The returned function
-// gives the node's output so far.
+// open starts an interactive node, waits for it to print the wanted text, and leaves it idle at its prompt. The
+// returned function gives the node's output so far.
 func (m *machine) open(want string, args ...string) (text func() string) {
 	c := m.command(args...)
 	if _, err := c.StdinPipe(); err != nil { // keep stdin open, so that the prompt doesn't see EOF
@@ -230,8 +232,8 @@ func (m *machine) open(want string, args ...string) (text func() string) {
 	return p.Log.String
 }
 
-// awaitText waits up to hostTimeout for printed() to contain want, and reports whether it did. On a timeout it calls
-// t.Errorf.
+// awaitText reports whether the wanted text appears in printed's result within hostTimeout. If not, it also marks the
+// test as failed.
 func (m *machine) awaitText(printed func() string, want string) bool {
 	m.t.Helper()
 	hasPrinted := testkit.Poll(hostTimeout, func() bool { return strings.Contains(printed(), want) })

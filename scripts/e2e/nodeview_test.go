@@ -50,7 +50,7 @@ func (v *nodeView) outcome(line string) string {
 	return string(lot.CodeOf(err))
 }
 
-// get is like ask, but reports an error with t.Errorf.
+// get runs a command and decodes its JSON output into answer. An error fails the test without stopping it.
 func (v *nodeView) get(line string, answer any) {
 	v.t.Helper()
 	if err := v.ask(line, answer); err != nil {
@@ -114,7 +114,8 @@ func (v *nodeView) digest() string { return v.read().Digest }
 // command that admits them.
 const unknownPrefix = "MAYBE"
 
-// plates returns the node's plates, except those with unknownPrefix. A suffix such as "+1" counts a vehicle's conflicts.
+// plates returns the plates in the node's lot, except those starting with unknownPrefix. A plate with conflicts has
+// their count appended, as in "BOTH+1".
 func (v *nodeView) plates() string {
 	var plates []string
 	for _, vehicle := range v.read().Vehicles {

@@ -77,7 +77,7 @@ func (c *pageTest) testHeal() {
 	c.awaitLots(c.everywhere("ABC 123, G 1, H 1, L 1, L 2, TWICE"))
 	for _, p := range c.tabs {
 		p.await("each lot has too many vehicles", "observer.nodes().every(node => node.count === '6 vehicles in 4 spaces')")
-		// A newer headline may already have replaced this one, so search the history.
+		// A newer headline may have replaced the one about TWICE, so search the history.
 		p.stepBackTo("the headline names the vehicle that came in twice", `observer.headline().includes('TWICE')`)
 	}
 }

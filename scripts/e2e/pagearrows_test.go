@@ -19,7 +19,7 @@ type arrow struct {
 	Dots       []string
 }
 
-// A record holds when each node got each change and when links were cut, as reconstructed from a page's events.
+// A record is a timeline, rebuilt from a page's events, of when each node received each change and when links were cut.
 type record struct {
 	made  map[string]bool // IDs (dots) of the changes made while the page was open
 	had   map[[2]string]float64
@@ -63,7 +63,7 @@ func newRecord(events []watch.Event) *record {
 				r.cuts = append(r.cuts, cut{link, r.since[link], at})
 				delete(r.since, link)
 			}
-			delete(faults, e.ID) // a reconnecting page may get this event again
+			delete(faults, e.ID) // so that a duplicate event after a reconnect doesn't end the cut twice
 		}
 	}
 	for link, at := range r.since {
@@ -72,7 +72,6 @@ func newRecord(events []watch.Event) *record {
 	return r
 }
 
-// receive records when node first got a change.
 func (r *record) receive(node, dot string, at float64) {
 	if _, ok := r.had[[2]string{node, dot}]; !ok {
 		r.had[[2]string{node, dot}] = at

@@ -16,11 +16,10 @@ import (
 	"parking/repl/lab/process"
 )
 
-// A pageNode is a real node that serves a live page.
 type pageNode struct {
 	nodeView
 	*process.Node
-	address string // the page's URL, including its key
+	address string // the page's URL, including its access key
 }
 
 // mustRun runs a command, and fails the test unless it succeeds. On a busy machine a peer may time out or a gate may be
@@ -111,11 +110,10 @@ func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNo
 	}
 }
 
-// A pageTest is a three-node cluster with two live pages open.
 type pageTest struct {
 	t                  *testing.T
 	larry, gary, harry *pageNode
-	tabs               []*tab // larry's and gary's
+	tabs               []*tab // the pages served by larry and gary
 	moments            []moment
 }
 
@@ -214,9 +212,9 @@ func (c *pageTest) compareLots(want map[*pageNode]string) (problem string) {
 			}
 		}
 	}
-	for n := range want { // query the nodes last, since "read" itself shows up on the pages
+	for n := range want { // query the nodes after taking the snapshots, since "read" itself shows up on the pages
 		var own readAnswer
-		if err := n.ask("read", &own); err != nil { // under Raft, reads fail while there is no leader
+		if err := n.ask("read", &own); err != nil { // not fatal, since under Raft reads fail while there is no leader
 			return fmt.Sprintf("%s> read: %v", n.Name, err)
 		}
 		for _, m := range now {

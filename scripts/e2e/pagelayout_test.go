@@ -37,7 +37,7 @@ func TestPageLayout(t *testing.T) {
 			harry.mustReach("partition larry | gary harry")
 			for _, plate := range []string{"2FAST4U", "HARRY 1"} {
 				harry.mustRun(fmt.Sprintf("track_entry %q 2", plate))
-				// Ignore the outcome, since under Raft the isolated larry can't admit a vehicle.
+				// Ignore the outcome: under Raft, larry is in the minority and can't admit a vehicle.
 				larry.outcome(fmt.Sprintf("track_entry %q 1", strings.Replace(plate, "HARRY", "LARRY", 1)))
 			}
 			p.await("harry has four vehicles", "observer.node('harry').vehicles.length === 4")
@@ -96,8 +96,8 @@ func (p *tab) resize(size [2]int64) {
 	evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
 }
 
-// checkLayout checks that, at every window size, all lots are on screen, no button is covered and no text is cut off.
-// It then checks accessibility.
+// checkLayout checks that, at every window size, each node's lot is on screen, no button is covered and no text is cut
+// off. It then checks accessibility.
 func (p *tab) checkLayout(situation string) {
 	p.t.Helper()
 	for _, size := range windowSizes {
@@ -115,7 +115,8 @@ func (p *tab) checkLayout(situation string) {
 	p.checkAccessibility(situation)
 }
 
-// loadAxe injects axe-core into the page from the axe.min.js at $AXE_CORE. It returns false if the variable is unset.
+// loadAxe injects the axe-core accessibility checker from the axe.min.js file that $AXE_CORE points to. It returns
+// false if the variable is unset.
 func (p *tab) loadAxe() bool {
 	p.t.Helper()
 	file := os.Getenv("AXE_CORE")

@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// When the page truncates a node's name, the end must stay readable. The page uses right-to-left CSS to clip the start
-// instead, which could reorder the leading and trailing digits and hyphens in these names.
+// When the page truncates a node's name, the end must stay readable. The page clips the start of the name by laying it
+// out right to left, which must not reorder leading or trailing digits and hyphens.
 func TestPageKeepsEndsOfNames(t *testing.T) {
 	t.Parallel()
 	const unbreakable = "workshopeucentralparkingnumber00"

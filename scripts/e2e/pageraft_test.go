@@ -40,7 +40,7 @@ type leadership struct {
 	Term   int
 }
 
-// split waits for a leader, and returns it and the other two nodes.
+// split waits for an election, and returns the leader and the other two nodes.
 func (c *pageTest) split() (leader *pageNode, others []*pageNode) {
 	c.larry.t.Helper()
 	var i int
@@ -91,7 +91,7 @@ func (p *tab) showsMajority(plate string) (found bool) {
 		}
 	}
 	for _, all := range requests {
-		if len(all) < 3 { // can't tell when a majority had it, as the page missed a node's report
+		if len(all) < 3 { // the page missed a node's report, so we can't tell when a majority stored the entry
 			continue
 		}
 		found = true
@@ -106,7 +106,7 @@ func (p *tab) showsMajority(plate string) (found bool) {
 }
 
 // testMinority sends a request to an isolated leader, which appends it to its log but can't commit it. After the
-// partition heals, the pages must show that the request was replaced.
+// partition heals, the pages must show that this log entry was overwritten.
 func (c *pageTest) testMinority() {
 	var leader *pageNode
 	// On a busy machine, the leader may step down before the request arrives. If so, start over.
@@ -124,7 +124,7 @@ func (c *pageTest) testMinority() {
 			}
 			late := ""
 			for end := time.Now().Add(testkit.Patience); late != string(lot.Unreachable) && time.Now().Before(end); {
-				late = leader.outcome(`track_entry "LATE" 1`) // the leader may take a moment to notice that it has lost quorum
+				late = leader.outcome(`track_entry "LATE" 1`) // retry until the leader notices that it has lost quorum
 			}
 			if late != string(lot.Unreachable) {
 				leader.t.Errorf("without a majority, %s answers %q", leader.Name, late)
@@ -140,8 +140,8 @@ func (c *pageTest) testMinority() {
 	}
 }
 
-// testLogs switches one page to the view of the Raft logs and back. Until then, the nodes' events must not include log
-// contents.
+// testLogs checks that a page can show the nodes' Raft logs, and that events carry no log contents until that view is
+// selected.
 func (c *pageTest) testLogs() {
 	p := c.tabs[0]
 	p.await("no event has had a tail", `observer.events.every(e => e.kind !== 'group' || !e.group.tail)`)
@@ -153,7 +153,6 @@ func (c *pageTest) testLogs() {
 	c.awaitLots(c.everywhere(""))
 }
 
-// testElection kills the leader, and checks that the surviving pages show the vote and its winner.
 func (c *pageTest) testElection() {
 	leader, others := c.split()
 	before := leader.leader().Term
@@ -164,7 +163,7 @@ func (c *pageTest) testElection() {
 		}
 		var now *leadership
 		var voter string
-		for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) { // it may take several elections
+		for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) { // there can be more than one election
 			now, voter = others[0].leader(), others[0].Name
 			if now.Leader == voter {
 				voter = others[1].Name

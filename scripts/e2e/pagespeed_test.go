@@ -52,7 +52,7 @@ func TestPageFrameWork(t *testing.T) {
 // BenchmarkFrame measures the CPU time to draw a frame with 1,000 events in view. At 60 Hz, the budget is 16 ms.
 func BenchmarkFrame(b *testing.B) {
 	p := openBusyPage(b, call(performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks}))
-	const seconds = "DevToolsCommandDuration" // total time spent in the scripts that the benchmark evaluates
+	const seconds = "DevToolsCommandDuration" // the metric for time spent in scripts that the benchmark evaluates
 	before := p.metric(seconds)
 	for b.Loop() {
 		p.drawFrames()

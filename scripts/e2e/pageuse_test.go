@@ -91,12 +91,12 @@ func (c *pageTest) testKeyboard() {
 	p.send(kb.ArrowUp)
 	p.await("the arrow key brings the command back", `document.activeElement.value === 'track_entry "KEY 1" 1'`)
 
-	p.send(kb.Escape) // close the panel that a multi-line answer opens
+	p.send(kb.Escape) // close the answer panel, in case a multi-line answer opened it
 
-	// Tab must reach everything clickable.
+	// The Tab key must reach every clickable element.
 	p.do(chromedp.Evaluate[chromedp.Void]("observer.forgetFocus()"))
 	missed := []string{"anything"}
-	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // the page may gain buttons while we tab through it
+	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // recheck after every press, since new buttons can appear
 		p.send(kb.Tab)
 		evaluate[bool](p, "observer.noteFocus()")
 		missed = evaluate[[]string](p, "observer.unfocused()")
@@ -115,7 +115,8 @@ func (c *pageTest) testKeyboard() {
 	p.await("the space bar stops the time", "parking.mode === 'still'")
 	p.press("l")
 	p.await("L returns to the present", "parking.mode === 'live'")
-	// Rewind to KEY 1's entry. It may not be the latest change, since nodes also make changes of their own.
+	// Rewind until KEY 1's entry is the latest change. One step may not be enough, since nodes also make changes of
+	// their own.
 	if !p.stepBack("parking.pointer.latestMark.plate === 'KEY 1'") {
 		p.t.Error("the page has no mark for KEY 1")
 	}
@@ -146,8 +147,8 @@ func (c *pageTest) testWidths() {
 	}
 }
 
-// testReload checks that the pages survive a reload. The access key is gone from the URL by then, so a browser cookie
-// must authorize the request.
+// testReload checks that the pages survive a reload. A page removes the access key from its URL, so a browser cookie
+// must authorize the reload.
 func (c *pageTest) testReload() {
 	for _, p := range c.tabs {
 		p.do(chromedp.Reload())

@@ -53,7 +53,7 @@ func TestPrometheus(t *testing.T) {
 	p.wantAnswers(t, "metrics after all commands", map[string]float64{
 		`sum(parking_entries_total{cluster="parking"})`: 11,
 		`sum(parking_entries_total{cluster="other"})`:   1,
-		// This includes the two vehicles that harry sent through larry's gates.
+		// The 8 are larry's own six entries, plus two that harry sent through larry's gates.
 		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="larry"}`: 8,
 		`parking_entries_total * on (instance) group_left (name) parking_build_info{name="harry"}`: 0,
 		// Each of the three nodes counts the same nine vehicles.
@@ -108,7 +108,8 @@ func checkPageQueries(t *testing.T, p *prometheus) {
 	}
 }
 
-// checkAnswer returns "" if got, keyed by cluster, is a plausible result for query. Otherwise it describes what was expected.
+// checkAnswer returns "" if the per-cluster values are a plausible result for query. Otherwise it describes what was
+// expected.
 func checkAnswer(query string, got map[string]float64) (want string) {
 	v, one := got["parking"]
 	w, two := got["other"]

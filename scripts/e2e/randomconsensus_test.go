@@ -70,7 +70,7 @@ func useAndCrash(t *testing.T, ctx context.Context, r *rand.Rand, group *process
 			killed = killed[:1+r.IntN(len(killed))]
 		}
 		for _, n := range killed {
-			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // unlike n.Signal, doesn't close the users' connections first
+			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // n.Signal would close the users' connections first
 		}
 		stop()
 		for _, n := range killed {
@@ -98,8 +98,8 @@ func wantKept(t *testing.T, ctx context.Context, judge *process.Node) {
 // A round runs a workload on one freshly started cluster.
 type round func(t *testing.T, ctx context.Context, r *rand.Rand, group *process.Group, nodes []*process.Node)
 
-// runClusters calls play on as many clusters as -rounds asks for, a few at a time. The ledger is Raft unless flags
-// override it.
+// runClusters calls play once per round (see -rounds), each time on a new cluster, a few in parallel. The ledger is
+// Raft unless flags override it.
 func runClusters(t *testing.T, names, flags []string, play round) {
 	t.Parallel()
 	first := testkit.Seed(t)
@@ -145,7 +145,6 @@ func useAndDisturb(t *testing.T, ctx context.Context, r *rand.Rand, group *proce
 	wantKept(t, ctx, group.Find(nodes[0].Name))
 }
 
-// useNode sends random entries and exits to n until ctx is done, ignoring errors.
 func useNode(ctx context.Context, seed uint64, n *process.Node) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	for ctx.Err() == nil {
@@ -162,7 +161,7 @@ func useNode(ctx context.Context, seed uint64, n *process.Node) {
 	}
 }
 
-// disturbNodes injects two faults, then kills one node. Killing a second would lose quorum.
+// disturbNodes injects two temporary faults, then kills one node. Killing two nodes would lose quorum.
 func disturbNodes(t *testing.T, ctx context.Context, r *rand.Rand, nodes []*process.Node) (killed *process.Node) {
 	pause := func(most time.Duration) { time.Sleep(time.Duration(r.Int64N(int64(most)))) }
 	for range 2 {

@@ -24,8 +24,8 @@ var (
 	pauseSeed   = flag.Uint64("pause-seed", 0, "the seed of the first cluster of TestRandomPauses (0: see testkit.Seed)")
 )
 
-// On every node that isn't paused, "faults" must list exactly the nodes that are. The test randomly pauses, resumes,
-// isolates, stops and restarts real processes. After each step, it compares "faults" and ps with its own model.
+// The "faults" command, run on any awake node, must list exactly the paused nodes. The test randomly pauses, resumes,
+// isolates, stops and restarts real processes. After each step, it compares the output of "faults" and ps with its own model.
 func TestRandomPauses(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
@@ -60,7 +60,7 @@ type pauseCluster struct {
 type pauseNode struct {
 	*testkit.Process
 	isPaused bool
-	pauser   *pauseNode // who paused it; nil if it paused itself, as any peer may then have sent the signal
+	pauser   *pauseNode // the node that paused this one, or nil after a self-pause, which any peer may carry out
 }
 
 func (c *pauseCluster) pick(names []string) string { return names[c.rand.IntN(len(names))] }
@@ -141,14 +141,14 @@ func (c *pauseCluster) pause(at string) {
 	}
 	c.t.Logf("%s> pause %[1]s", at)
 	n.pauser = nil
-	cmd := exec.Command(parking, "attach", at, "-c", "pause "+name) // don't wait: the node may stop before it can answer
+	cmd := exec.Command(parking, "attach", at, "-c", "pause "+name) // run in the background, since the node may freeze before it answers
 	cmd.Env = c.env
 	testkit.Start(c.t, cmd)
 	testkit.Await(c.t, "the pause of "+name, n.isStopped)
 }
 
-// pauseBriefly pauses another node for a fixed time, and checks that it resumes no earlier than that. If a third node
-// is awake, the node that issued the pause may be killed in the meantime.
+// pauseBriefly pauses another node for a fixed time, and checks that the pause ends, but not early. If a third node is
+// awake, the node that issued the pause is sometimes killed in the meantime.
 func (c *pauseCluster) pauseBriefly(at string) {
 	const d = 400 * time.Millisecond
 	name := c.pick(c.awake())
@@ -166,7 +166,7 @@ func (c *pauseCluster) pauseBriefly(at string) {
 	}
 }
 
-// resume wakes a paused node with "resume", with "heal", or with the SIGCONT that a shell's fg would send.
+// resume wakes a paused node using "resume", "heal" or SIGCONT.
 func (c *pauseCluster) resume(at string) {
 	for _, name := range pauseNames {
 		n := c.nodes[name]

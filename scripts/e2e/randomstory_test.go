@@ -34,7 +34,7 @@ func TestRandomStories(t *testing.T) {
 		rounds = 8
 	}
 	checkStories(t, cmp.Or(*storyRounds, rounds), func(t *testing.T, c *crowd) {
-		c.typesAtPaused = true // a simulated pause only cuts links, so the prompt still works
+		c.typesAtPaused = true // safe because a simulated pause only cuts links, so the node's prompt still works
 		inVirtualTime(t, func(t *testing.T) {
 			c.check(t, func(script *session.Script, opt session.Options) error { return simulate(t, script, opt, c.ledger) })
 		})
@@ -87,7 +87,8 @@ func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
 
 // check plays a random session, replays its story on fresh nodes, and compares the vehicles.
 func (c *crowd) check(t *testing.T, play func(*session.Script, session.Options) error) {
-	// vehiclesAfter plays text as a session, runs the callback before the nodes shut down, and returns each node's plates.
+	// vehiclesAfter plays text as a session, runs the callback before the nodes shut down, and returns each awake
+	// node's plates.
 	vehiclesAfter := func(text string, more func(context.Context) error) (plates map[string]string, _ error) {
 		script, err := session.Parse("story.park", strings.NewReader(text))
 		if err != nil {

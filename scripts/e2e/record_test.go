@@ -95,7 +95,7 @@ func TestAsciinemaPlaysCast(t *testing.T) {
 	screen, err := pty.Start(cmd)
 	testkit.Needs(t, "a pseudo-terminal", err)
 	defer screen.Close()
-	out, _ := io.ReadAll(screen) // reading a closed pty ends in EIO
+	out, _ := io.ReadAll(screen) // ignore the EIO that a closed pty returns instead of EOF
 	shown := colorCodes.ReplaceAllString(strings.ReplaceAll(string(out), "\r", ""), "")
 	if err := cmd.Wait(); err != nil || shown != transcript {
 		t.Errorf("asciinema shows, %v,\n%s\nand not\n%s", err, shown, transcript)
@@ -228,7 +228,7 @@ func TestInvalidRecordingPath(t *testing.T) {
 	}
 }
 
-// oldRecording looks enough like a recording that parking is willing to overwrite it.
+// oldRecording is the content of a stub file that parking recognizes as a recording, and is therefore willing to overwrite.
 const oldRecording = "<svg width=\"9\">\n<title>old</title>\n<style>text{white-space:pre}</style>\n"
 
 func TestFailedSessionKeepsOldPicture(t *testing.T) {

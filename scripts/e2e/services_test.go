@@ -17,14 +17,12 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A serviceNode is a "parking serve" process.
 type serviceNode struct {
 	*testkit.Process
 	name    string
 	webAddr string // where it serves metrics
 }
 
-// serve starts a node and waits until it is ready.
 func serve(t *testing.T, dir, name, cluster string) *serviceNode {
 	t.Helper()
 	c := exec.Command(parking, "serve", "--sname", name, "--cluster", cluster, "--cookie", "of-this-test", "--metrics", "127.0.0.1:0", "--log-format", "json", "--log-level", "info")

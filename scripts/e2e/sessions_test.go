@@ -80,7 +80,6 @@ func parse(path string) (*session.Script, error) {
 	return session.Parse(path, f)
 }
 
-// wantPass plays the session at path with real processes, and fails the test unless it passes.
 func wantPass(t *testing.T, path string, flags ...string) {
 	t.Helper()
 	startDemo(t, append(flags, path)...).wantPass(t, path)
@@ -104,9 +103,9 @@ var oldWordsNote = regexp.MustCompile(`^\S+:\d+: note: .* an earlier version; .*
 // steadySessions lists the sessions that pass reliably with real processes, even on a very busy machine.
 var steadySessions = []string{"scripts/walkthrough.park", "scripts/crash.park", "scripts/disk.park", "README.md"}
 
-// Every session must pass under the ledger it specifies, which defaults to crdt. Normally only steadySessions use real
-// processes, and the rest run in virtual time or are skipped. With -tags long or -update, all use real processes, and
-// sessions that specify no ledger also run under Raft.
+// Every session must pass under the ledger it specifies, which defaults to the CRDT. Normally only steadySessions use
+// real processes, and the rest run in virtual time or are skipped. With -tags long or -update, all use real processes,
+// and sessions that specify no ledger also run under Raft.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	eachFile(t, func(t *testing.T, path string) {
@@ -144,8 +143,8 @@ func TestSessions(t *testing.T) {
 	})
 }
 
-// releases holds the sessions that earlier releases shipped, without their prose, in one directory per commit. A
-// session that is already in an earlier release's directory may be omitted.
+// releases is the directory of sessions that earlier releases shipped, stripped of their prose, with one subdirectory
+// per commit. A session that is unchanged from an earlier release may be omitted.
 const releases = "scripts/e2e/testdata/releases"
 
 // Sessions that users wrote for earlier releases must keep passing. If one fails because an answer was reworded, add a
@@ -153,7 +152,7 @@ const releases = "scripts/e2e/testdata/releases"
 func TestOldSessions(t *testing.T) {
 	testkit.NeedsLong(t, "plays the sessions of all releases")
 	t.Parallel()
-	played := make(map[string]bool) // contents already covered here or by TestSessions
+	played := make(map[string]bool) // sessions already played here or by TestSessions, keyed by content
 	content := func(path string) string {
 		var text strings.Builder
 		lines, _ := readSession(t, path)
@@ -268,7 +267,8 @@ func readSession(t *testing.T, path string) (all []sessionLine, lines []string) 
 func falsify(t *testing.T, path string) (file, before, after string, line int) {
 	t.Helper()
 	all, lines := readSession(t, path)
-	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer }) // the first, so that the session fails early
+	// Pick the first answer, so that the session fails early.
+	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer })
 	if first < 0 {
 		t.Fatalf("%s has no expected answers", path)
 	}

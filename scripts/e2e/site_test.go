@@ -91,8 +91,8 @@ func TestSite(t *testing.T) {
 	t.Run("updates", func(t *testing.T) { testSiteUpdates(t, dir) })
 	t.Run("failures", func(t *testing.T) { testSiteFailures(t, dir) })
 
-	// These parallel subtests start last, when the other tests have usually finished. They use virtual time, so they
-	// don't mind sharing the CPU.
+	// These parallel subtests start last, when the other tests have usually finished. They use virtual time, so
+	// competing for the CPU can't make them fail.
 	for _, name := range []string{"pictures", "raft", "advice"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -138,9 +138,9 @@ func runNodeTests(t *testing.T, file, dir string) {
 	testkit.RunJavaScript(t, []string{"scripts/e2e/testdata/" + file}, "SITE="+dir)
 }
 
-// serveSite serves dir under /some/where/, like a plain web server. If unpacks is set, it sets Content-Encoding on the
-// gzipped WebAssembly program, as some servers do, which makes the browser decompress it. downloads counts requests for
-// that program.
+// serveSite serves dir under /some/where/, like a plain web server. If unpacks is true, the gzipped WebAssembly program
+// is sent with a Content-Encoding header, as on some servers, so the browser decompresses it. The returned counter
+// tracks requests for that program.
 func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
 	downloads = new(atomic.Int32)
 	files := http.StripPrefix("/some/where", http.FileServer(http.Dir(dir)))
@@ -178,7 +178,7 @@ func (p *tab) awaitRun() {
 	p.await("the worker has started or repeated the run", `parking.stream.isOpening === false`)
 }
 
-// click clicks the first visible button whose label starts with text, once nothing covers it.
+// click waits until nothing covers the first visible button whose label starts with text, then clicks it.
 func (p *tab) click(text string) {
 	p.t.Helper()
 	p.await("the mouse can reach a button "+text, fmt.Sprintf(`(button => {
@@ -228,8 +228,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.awaitRun()
 	p.click("Buttons")
 
-	// The entry is sent from larry to gary twice, and the test has to drop both packets. Keep stepping until the second
-	// is in flight, since "Next message" may stop at a probe first.
+	// The entry travels from larry to gary in two packets, and the test has to drop both. Keep stepping until the
+	// second is in flight, since "Next message" may stop at a probe first.
 	p.click("Let a vehicle in")
 	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
 	for p.countCopies() == 1 {
@@ -296,8 +296,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	testLessonOnPhone(p.replace(browser, server.URL+"/some/where/lesson-1.html"))
 }
 
-// linkOfAnotherVersion returns a URL fragment that shares the current run, but claims to come from another version of
-// the site.
+// linkOfAnotherVersion returns the URL fragment of a link to the current run, as if another version of the site had
+// created it.
 func (p *tab) linkOfAnotherVersion() string {
 	p.t.Helper()
 	return "#run=" + evaluate[string](p, `(async scenario => {
@@ -385,7 +385,8 @@ func testLessonOnPhone(p *tab) {
 	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = 'start larry\nlarry> parking learn 2')`)
 	p.click("Check my session")
-	// In a terminal, the error would suggest using a shell. A browser tab has none, so the hint must be absent.
+	// In a terminal, this error would also suggest running the command in a shell. A browser tab has no shell, so it
+	// must omit that hint.
 	p.awaitText("#show pre", `unknown command parking; "help" lists the commands`)
 	p.click("Change my session")
 	evaluate[bool](p, `!(document.querySelector('#session').value = document.querySelector('#exercise details pre').textContent)`)

@@ -12,8 +12,9 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// freePlayControls lists the controls on the free play page. A path holds the CSS selectors to press in order, joined by
-// " then ", with " or " between alternative paths. If a control is hidden, the test presses revealedBy to make it appear.
+// freePlayControls lists the controls on the free play page. Each path is a sequence of CSS selectors to press,
+// separated by " then ". Alternative paths are separated by " or ". If a control is hidden, the test presses revealedBy
+// to make it appear.
 var freePlayControls = []struct{ path, revealedBy string }{
 	{"#actions > :nth-child(1)", revealButtons},
 	{"#actions > :nth-child(2)", revealButtons},
@@ -53,8 +54,9 @@ const (
 	revealMessage = "#step or #pause"
 )
 
-// pressScript presses the controls on the first available path and returns their labels, or "" if no path is available. It
-// runs synchronously so that no control can vanish halfway. It ends by forcing a frame, for the reason given at replayBy.
+// pressScript presses the controls along the first available path and returns their labels, or "" if no path is
+// available. It runs synchronously so that no control can vanish halfway. Finally it forces a redraw, to test drawing
+// an empty history (see replayBy).
 const pressScript = `((paths, random) => {
 	const pick = all => all[random %% all.length];
 	const press = selector => {

@@ -9,7 +9,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 )
 
-// smallWindows are a laptop at 150% zoom, phones in landscape, a tablet in portrait, and the narrowest phone.
+// smallWindows holds the viewport sizes of a laptop at 150% zoom, phones in landscape, a tablet in portrait, and the
+// narrowest phone.
 var smallWindows = [][2]int64{{911, 433}, {844, 390}, {760, 320}, {568, 320}, {768, 1024}, {320, 568}}
 
 // cramped is a JavaScript expression that lists whatever is too small or out of reach in free play or a lesson. Sizes
@@ -57,8 +58,8 @@ func testSiteDisplays(t *testing.T, dir string) {
 	t.Run("announcements", func(t *testing.T) { testAnnouncements(openSite(t, browser, home+"play.html")) })
 }
 
-// checkWindows evaluates the JavaScript expression problems at each window size, and reports each resulting string as
-// an error.
+// checkWindows evaluates a JavaScript expression at each window size. The expression returns a list of problems, each
+// of which fails the test.
 func (p *tab) checkWindows(sizes [][2]int64, problems string) {
 	p.t.Helper()
 	for _, size := range sizes {

@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// A draftEditor is a text area whose contents the site saves in localStorage, under key.
+// A draftEditor is a text area whose contents the site saves in localStorage.
 type draftEditor struct{ page, selector, key string }
 
 var (
@@ -30,7 +30,7 @@ func testSiteDrafts(t *testing.T, dir string) {
 	t.Run("link", func(t *testing.T) { testDraftFromLink(t, browser, startClassHost(t, dir).plain) })
 }
 
-// open opens the editor in a new tab, which counts storage events in the JavaScript global "heard".
+// open opens the editor in a new tab, and counts that tab's storage events in the JavaScript global "heard".
 func (e draftEditor) open(t *testing.T, browser context.Context, home string) *tab {
 	t.Helper()
 	p := openAddress(t, browser, "the site", home+e.page)
@@ -131,8 +131,8 @@ func testDraftWithFullStorage(t *testing.T, browser context.Context, home string
 	p.wantClean()
 }
 
-// "Resume the lesson" normally reloads the page. If localStorage is blocked, a reload would lose the student's draft,
-// but the button must still preserve it.
+// "Resume the lesson" must keep the student's draft even if localStorage is blocked, in which case the usual page
+// reload would lose it.
 func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home string) {
 	p := openAddress(t, browser, "the site", "about:blank")
 	p.do(call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
@@ -145,7 +145,8 @@ func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home str
 	exerciseEditor.write(p, "start larry")
 	p.awaitText("#exercise [role=alert]", "can’t save your work")
 	p.click("Check my session")
-	p.awaitText("#practise:not([hidden])", "Change my session") // this button shifts the others when it appears
+	// Wait for this button before the next click, because it shifts the other buttons when it appears.
+	p.awaitText("#practise:not([hidden])", "Change my session")
 	p.click("Resume the lesson")
 
 	p.await("the lesson is back at its slide", fmt.Sprintf(`!parking.companion.isChecking && parking.show.slide?.shown === %d`, shown))

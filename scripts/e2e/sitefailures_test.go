@@ -22,7 +22,7 @@ import (
 
 var failedFiles = flag.Int("site.files", 4, "how many of each page's files TestSite/failures/files fails; 0 means all")
 
-// A pageKind is a page of the site, with a JavaScript expression that reports whether it works.
+// A pageKind is one of the site's pages, with a JavaScript expression that is truthy once the page works.
 type pageKind struct{ name, file, works string }
 
 const clusterRuns = `globalThis.parking?.stream?.isOpening === false && document.querySelector('#loading').hidden`
@@ -55,8 +55,8 @@ func testSiteFailures(t *testing.T, dir string) {
 	t.Run("blocked download", func(t *testing.T) { testBlockedDownload(t, dir) })
 }
 
-// A fileFailure is a way for a request to fail. want is a regexp for the error that the page then shows, with NAME
-// standing for the file's name.
+// A fileFailure is a way for a request to fail. Its want field is a regexp for the error that the page then shows, with
+// NAME standing for the file's name.
 type fileFailure struct {
 	name  string
 	fault hostFault
@@ -104,7 +104,6 @@ func testFailingFiles(t *testing.T, dir string) {
 	}
 }
 
-// listFiles returns the paths of the scripts, style sheets and programs that a page requests.
 func listFiles(t *testing.T, browser context.Context, dir string, kind pageKind) []string {
 	host := startClassHost(t, dir)
 	p := openAddress(t, browser, "the site", host.plain+kind.file)
@@ -145,7 +144,7 @@ func testFailingFile(t *testing.T, browser context.Context, dir string, kind pag
 }
 
 // The site must work under the Content Security Policy in the manual. Given a stricter policy or a wrong MIME type, a
-// page must name the problem and not suggest reloading, which can't help.
+// page must report the cause and not suggest reloading, which can't help.
 func testServerSettings(t *testing.T, dir string) {
 	policy := func(text string) hostFault { return addHeader("", "Content-Security-Policy", text) }
 	manual := regexp.MustCompile(`default-src .*`).FindString(readRepoFile(t, "docs/site.md"))
@@ -195,8 +194,8 @@ func testServerSettings(t *testing.T, dir string) {
 	}
 }
 
-// If the Content Security Policy blocks the WebAssembly download, the page must blame the policy, even though the
-// failed fetch looks the same as with a dead server.
+// If the Content Security Policy blocks the WebAssembly download, the page must blame the policy, even though fetch
+// fails just as it would if the server were down.
 func testBlockedDownload(t *testing.T, dir string) {
 	host := startClassHost(t, dir)
 	host.setFault(addHeader("", "Content-Security-Policy", "connect-src 'none'"))

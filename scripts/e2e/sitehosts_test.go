@@ -150,7 +150,7 @@ func testCopyReplacesFailingServer(t *testing.T, dir string) {
 		p.awaitText("body", http.StatusText(status))
 	}
 	host.setFault(replyWith(http.StatusBadGateway))
-	p.do(chromedp.Navigate(host.secure + "syllabus.html")) // not in the offline copy
+	p.do(chromedp.Navigate(host.secure + "syllabus.html")) // not in the offline copy, so the error must be shown
 	p.awaitText("body", http.StatusText(http.StatusBadGateway))
 
 	// staySilent goes last, because its hung requests would block later ones.
@@ -174,7 +174,8 @@ func testDamagedScript(t *testing.T, dir string) {
 	p.reload()
 }
 
-// rewriteAddresses mimics npm's "serve", which redirects to strip ".html" and trailing slashes, losing the query string.
+// rewriteAddresses mimics npm's "serve" package, whose redirects strip ".html" and trailing slashes, and drop the query
+// string.
 func rewriteAddresses(w http.ResponseWriter, r *http.Request) bool {
 	short := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(r.URL.Path, ".html"), "index"), "/")
 	switch {

@@ -93,7 +93,7 @@ func testControlsKeepKeys(p *tab) {
 		}
 	}
 
-	// A real click would open the native dropdown, which a test can't close reliably.
+	// Send only pointerdown, since a real click would open the native dropdown, which a test can't close reliably.
 	evaluate[any](p, `document.querySelector('#speed').dispatchEvent(new PointerEvent('pointerdown', { bubbles: true }))`)
 	p.send(" ")
 	p.await("Space pauses after a click on the list", `parking.isStopped`)

@@ -15,7 +15,6 @@ import (
 const runsRaft = `observer.nodes().some(node => node.state.startsWith('leads in term')) &&
 	document.querySelector('#menu [aria-current]').textContent.startsWith('Play under Raft')`
 
-// Free play must work on a phone, under both ledgers.
 func testFreePlay(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)
@@ -73,15 +72,15 @@ func testFreePlay(t *testing.T, dir string) {
 	p.await("the other ledger is on offer", `document.querySelector('#suggestion a[href="play.html"]').checkVisibility()`)
 }
 
-// chooseSubject selects what the diagram shows, such as "consensus" or "dots". "" selects the vehicles.
+// chooseSubject selects what the diagram shows, such as "consensus" or "dots". An empty name selects the vehicles.
 func (p *tab) chooseSubject(name string) {
 	p.t.Helper()
 	evaluate[bool](p, fmt.Sprintf(
 		`Object.assign(document.querySelector('#subject'), { value: %q }).dispatchEvent(new Event('change'))`, name))
 }
 
-// growOnPhones runs the first suggested command, drops one of the resulting messages and adds two nodes, checking the
-// phone layout along the way.
+// growOnPhones runs the first suggested command, drops the resulting message that has the given label, and adds two
+// nodes. It checks the phone layout along the way.
 func (p *tab) growOnPhones(message string) {
 	p.t.Helper()
 	p.click("Pause")
@@ -109,7 +108,7 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	p.t.Helper()
 	for _, size := range [][2]int64{{390, 844}, {360, 640}, {390, 700}} {
 		p.do(chromedp.EmulateViewport(size[0], size[1]))
-		// The page measures itself in one frame and moves the messages in the next. Until then, a click could miss.
+		// Wait two frames, or a click could miss: the page measures itself in the first and moves the messages in the second.
 		evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
 		p.await(fmt.Sprintf("%d x %d: the first screen shows the cars of %d nodes", size[0], size[1], nodes), fmt.Sprintf(`(() => {
 			scrollTo(0, 0);
@@ -125,8 +124,8 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	}
 }
 
-// While the page's isFullSpeed flag is set, election news doesn't replace a headline about a fault. Pausing must leave
-// the flag set, since the viewer may have paused to read that headline. Stepping to the next message must clear it.
+// Pausing must not let election news replace a headline about a fault, since the viewer may have paused to read it. The
+// isFullSpeed flag holds such news back, so it must stay set during a pause, and be cleared by stepping to the next message.
 func testPauseKeepsHeadline(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/play.html?ledger=raft")

@@ -75,9 +75,9 @@ func (p *tab) replayBy(button string) {
 	p.awaitRun()
 }
 
-// wantDiagram checks the canvas pixels to see that each node's line is drawn from the node's start to the right edge.
-// Only half of the pixels have to be coloured, since marks and labels cover some. While a node is down its line is
-// dotted, so 5% is enough.
+// wantDiagram inspects the canvas to check that each node's line is drawn from the time the node started to the right
+// edge. Only half of the pixels have to be coloured, since marks and labels cover some. While a node is down its line
+// is dotted, so 5% is enough.
 func (p *tab) wantDiagram(after string) {
 	p.t.Helper()
 	evaluate[bool](p, `new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)).then(() => true)`)

@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// When free play opens, the diagram must show the entries of its two initial vehicles and no other setup changes. Under
-// Raft, the label of a vote in flight must not overlap any other label.
+// When free play opens, the diagram must show its two initial vehicles entering, but none of the other setup. Under
+// Raft, the label on a vote message must not overlap any other label.
 func testReadablePicture(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)

@@ -16,7 +16,6 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// testSiteStory covers the step-by-step story on the site's front page.
 func testSiteStory(t *testing.T, dir string) {
 	t.Run("recording", func(t *testing.T) { runNodeTests(t, "story.test.mjs", dir) })
 	t.Run("phone", func(t *testing.T) { testStoryOnPhone(t, dir) })
@@ -79,7 +78,7 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p := openAddress(t, browser, "the site", address)
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.wantStep("Three computers share one parking lot.", 4)
-	p.click("Let the taxi in") // the click takes effect once the WebAssembly program has loaded
+	p.click("Let the taxi in") // this early click must take effect once the WebAssembly program has loaded
 	release()
 	p.wantStep("larry lets the taxi in", 4)
 	p.awaitText("#commands", "larry> gate 1 enter TAXIok")
@@ -125,16 +124,16 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p.wantClean()
 
 	for _, path := range []string{"/", "/index.html"} {
-		// Open another URL first and navigate by script, since chromedp.Navigate would keep waiting for a page that
-		// redirects.
+		// chromedp.Navigate would hang on a page that redirects, so open an unrelated URL and navigate from there in
+		// JavaScript.
 		old := openAddress(t, browser, "the site", address+"/version.js")
 		evaluate[bool](old, fmt.Sprintf(`!void setTimeout(() => location.assign(%q))`, path+"#run=abc"))
 		old.await("a link to a run leads to free play", `location.pathname + location.hash === '/play.html#run=abc'`)
 	}
 }
 
-// wantStep waits for the story step with this title. It then checks the number of cars, that there are at most six
-// controls, and that everything fits on screen.
+// wantStep waits for the story step with this title. It then checks that the step shows the given number of cars and at
+// most six controls, and fits on screen.
 func (p *tab) wantStep(title string, cars int) {
 	p.t.Helper()
 	p.awaitText("h1", title)

@@ -11,8 +11,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// translateScript fakes a browser's page translation. It prefixes ¤ to every text node outside translate="no", and
-// returns those texts.
+// translateScript fakes a browser's page translation. It puts ¤ in front of each text node that isn't marked
+// translate="no", and returns the original texts.
 const translateScript = `(() => {
 	const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), texts = [];
 	for (let node; node = walker.nextNode();) {
@@ -79,8 +79,8 @@ func testSiteTranslation(t *testing.T, dir string) {
 	})
 }
 
-// translate runs translateScript, and fails the test if any translated text matches verbatimText. Students have to type
-// such text, or find it in the picture.
+// translate runs translateScript, and fails the test if it changed anything matching verbatimText. Students have to
+// type those words or find them in the diagram.
 func (p *tab) translate() {
 	p.t.Helper()
 	for _, text := range evaluate[[]string](p, translateScript) {

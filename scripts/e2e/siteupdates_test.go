@@ -21,7 +21,7 @@ func testSiteUpdates(t *testing.T, dir string) {
 	t.Run("during the upload", func(t *testing.T) { testVisitDuringUpload(t, dir, updated) })
 }
 
-// buildUpdatedSite builds a site that differs in one script, which sets the global variable isUpdated.
+// buildUpdatedSite builds a second version of the site, in which tab.js also sets the global variable isUpdated.
 func buildUpdatedSite(t *testing.T) (dir string) {
 	const script = "cmd/site/static/tab.js"
 	original, err := filepath.Abs(script)

@@ -26,7 +26,7 @@ func testSiteWrite(t *testing.T, dir string) {
 	})
 }
 
-// attack submits code and clicks "Attack". The result must have the given outcome, contain the given words, and be on screen.
+// attack enters code in the editor and clicks "Attack". The result must be on screen, with the given outcome and words.
 func (p *tab) attack(code, outcome, words string) {
 	p.t.Helper()
 	evaluate[bool](p, `(code => !void (code.focus(), code.select()))(document.querySelector('#code'))`)
@@ -48,7 +48,7 @@ func (p *tab) awaitLots(states string, cars int) {
 }
 
 func testWritingOnPhone(t *testing.T, dir string) {
-	address, _ := serveSiteSlowly(t, dir) // never released, as this page must work without the WebAssembly program
+	address, _ := serveSiteSlowly(t, dir) // stall the WebAssembly download forever, since this page must work without it
 	p := openAddress(t, startBrowser(t), "the site", address+"/write.html#list")
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.awaitText("#goal", "the plates in the lot")

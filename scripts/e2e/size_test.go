@@ -17,7 +17,7 @@ func TestProgramLacksUnusedMethods(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A Go binary contains the names of its functions, for stack traces.
+	// Searching for a method's name works because Go binaries keep function names for stack traces.
 	has := func(method any) bool {
 		return bytes.Contains(program, []byte(runtime.FuncForPC(reflect.ValueOf(method).Pointer()).Name()))
 	}

@@ -27,7 +27,7 @@ import (
 func TestReaderSkipsPause(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), show.FirstSession+scripts.Ext)
-	// The text is so long that await would time out unless the pause is skipped.
+	// The pause grows with the text, so await will time out unless Enter skips it.
 	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func TestStepsAtATerminal(t *testing.T) {
 			}
 			d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\n"), "--step", "--no-color")
 			d.Stdin, d.Stdout = tty, tty
-			// Ctrl-Z can stop the demo only under a shell with job control.
+			// Run under "sh -m", because Ctrl-Z can suspend the demo only in a shell with job control.
 			d.Path, d.Args = "/bin/sh", append([]string{"sh", "-mc", `"$@"; exit $?`, "sh"}, d.Args...)
 			d.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 			if err := d.Start(); err != nil {
@@ -150,7 +150,7 @@ func TestStepsAtATerminal(t *testing.T) {
 				t.Errorf("the demo left %v, %v", left, err)
 			}
 			tty.Close()
-			shown, _ := io.ReadAll(keyboard) // reading a closed pty ends in an error
+			shown, _ := io.ReadAll(keyboard) // ignore the error that a closed pty returns instead of EOF
 			if got := strings.ReplaceAll(string(first)+string(shown), "\r\n", "\n"); !strings.HasPrefix(got, c.want) {
 				t.Errorf("the terminal shows\n%s\nwant\n%s", got, c.want)
 			}

@@ -96,8 +96,8 @@ func TestUpdatedSessionsPlay(t *testing.T) {
 	}
 }
 
-// wantFacts checks that --update kept the important parts of each answer. In session, a command's trailing comment
-// gives text that must appear among that command's expectations in updated.
+// wantFacts checks that --update kept the important part of each answer. The original session gives that part in the
+// command's trailing comment, and the updated session must still expect it.
 func wantFacts(t *testing.T, session, updated, ledger string) {
 	t.Helper()
 	expectations := typedLine.Split(updated, -1)[1:]

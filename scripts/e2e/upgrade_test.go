@@ -64,7 +64,7 @@ func TestRollingUpgrade(t *testing.T) {
 			u.duringEntries(func() { u.restart("harry") })
 			u.wantLot()
 
-			// Kill all nodes, so the lot must be recovered from disks that both versions have written.
+			// Kill every node, to force recovery from data directories that both versions have written to.
 			for _, n := range u.group.Running() {
 				u.check(n.End(u.ctx, syscall.SIGKILL))
 			}
@@ -75,7 +75,7 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Run("newcomer", func(t *testing.T) { testNewcomerAtRelease(t, old) })
 }
 
-// A new node that joins a cluster running the last release, without --sname, must pick an unused name on its first try.
+// When a node without --sname joins a cluster that runs the last release, it must pick an unused name on its first try.
 func testNewcomerAtRelease(t *testing.T, old string) {
 	command := func(program, dir string, args ...string) *exec.Cmd {
 		c := exec.Command(program, args...)
@@ -112,7 +112,8 @@ func buildRelease(t *testing.T, commit string) string {
 
 var upgradeNames = []string{"larry", "gary", "harry"}
 
-// An upgrade is a cluster of real processes, with a record of the answers that its users got.
+// An upgrade is a cluster of real processes undergoing a rolling upgrade. It records the result of each attempt to
+// admit a vehicle.
 type upgrade struct {
 	t       *testing.T
 	ctx     context.Context
@@ -121,7 +122,7 @@ type upgrade struct {
 	group   *process.Group
 
 	mu      sync.Mutex
-	answers map[string]error // result of each plate's entry
+	answers map[string]error // keyed by plate; nil if the vehicle was admitted
 }
 
 func startUpgrade(t *testing.T, old, ledger string) *upgrade {
@@ -141,7 +142,7 @@ func (u *upgrade) check(err error) {
 	}
 }
 
-// install sets the binary that nodes run from their next start.
+// install switches the binary that nodes will run the next time they start.
 func (u *upgrade) install(program string) {
 	u.check(errors.Join(os.RemoveAll(u.program), os.Symlink(program, u.program)))
 }
@@ -154,7 +155,7 @@ func (u *upgrade) startAll() {
 
 func (u *upgrade) restart(name string) {
 	before := u.group.Find(name)
-	u.check(syscall.Kill(before.PID(), syscall.SIGTERM)) // unlike Restart, doesn't disconnect the users first
+	u.check(syscall.Kill(before.PID(), syscall.SIGTERM)) // u.group.Restart would disconnect the users first
 	u.check(before.AwaitEnd(u.ctx))
 	u.check(before.CheckExit(128 + int(syscall.SIGTERM)))
 	u.check(u.group.Restart(u.ctx, name))
@@ -226,8 +227,9 @@ func (u *upgrade) settle() {
 	u.must("larry", "await converged 1m")
 }
 
-// wantTeamwork checks that every node can use every other node's gates and, under crdt, gossip entries to it. The rest of the
-// test wouldn't notice if either were broken, since it tolerates failed calls and anti-entropy makes up for lost gossip.
+// wantTeamwork checks that every node can use every gate and, under the CRDT, that its entries reach the others by
+// gossip. The rest of the test wouldn't notice if either were broken, since it tolerates failed calls and anti-entropy
+// makes up for lost gossip.
 func (u *upgrade) wantTeamwork() {
 	u.must("gary", "rebalance")
 	for _, name := range upgradeNames {
@@ -272,7 +274,7 @@ func (u *upgrade) wantLot() {
 		if len(isInside) > 0 {
 			u.t.Errorf("%s also has %v", name, isInside)
 		}
-		// Just after a restart a gate may still be moving, which makes the verdict inconclusive.
+		// Poll, because just after a restart a gate may still be moving, which makes the verdict inconclusive.
 		var verdict gjson.Result
 		testkit.Poll(testkit.Patience, func() bool {
 			verdict = u.must(name, "verdict")

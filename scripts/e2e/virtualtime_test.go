@@ -25,7 +25,7 @@ func inVirtualTime(t *testing.T, f func(*testing.T)) {
 	})
 }
 
-// simulate plays script on simulated nodes, the kind that the site runs in a browser tab. Call it inside inVirtualTime.
+// simulate plays script on the simulated nodes that the website uses. It must be called inside inVirtualTime.
 func simulate(t *testing.T, script *session.Script, opt session.Options, ledger string) error {
 	nodes, stop, err := browsertab.Simulate(ledger)
 	if err != nil {
