@@ -230,7 +230,7 @@ func TestReadShowsConflicts(t *testing.T) {
 		time.Sleep(time.Second)
 		larry.mustExec(`track_entry "ABC 123" 1`)
 		for _, a := range []*terminal{larry, gary} {
-			a.mustExec("await members 1 1m") // the time to detect a failure varies
+			a.mustExec("await members 1 1m") // allow a minute, since the time to detect a failure varies
 		}
 		l.Net.Heal(larry.host, gary.host)
 		for _, a := range []*terminal{larry, gary} {
@@ -278,7 +278,8 @@ func TestAnswersFitTheScreen(t *testing.T) {
 		for _, width := range []int{60, 80, 200} {
 			for _, c := range commands {
 				lines := []string{"help " + c.Name}
-				// Also run the commands that need no arguments. Skip "story" because its output isn't wrapped.
+				// Also run the commands that need no arguments, except the fatal "kill-node". Skip "story" because its
+				// output isn't wrapped.
 				if c.run != nil && c.minArgs == 0 && c.maxArgs <= 1 && c.Name != "kill-node" && c.Name != "story" {
 					lines = append(lines, c.Name)
 				}
@@ -287,7 +288,8 @@ func TestAnswersFitTheScreen(t *testing.T) {
 					at := *larry
 					at.opt.Width, at.opt.Color = width, true
 					narrow := text.StripEscape(at.mustExec(line))
-					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" { // "help" lists examples only when piped
+					// Don't compare the words of "help", which lists examples only when piped.
+					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" {
 						t.Errorf("%s on %d columns:\n%s\non any:\n%s", line, width, narrow, wide)
 					}
 					for row := range strings.Lines(narrow) {

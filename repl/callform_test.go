@@ -35,7 +35,7 @@ func TestParseReadsCalls(t *testing.T) {
 		`iex(1)> Node.list()`:              "members",
 		`iex(gary@my-laptop)12> Node.list`: "members",
 
-		// Plates and file names may contain commas, colons and parentheses too.
+		// Commas, colons and parentheses aren't always call syntax: plates and file names may contain them.
 		`track_entry(A,B, 1)`:        "track_entry|A,B|1",
 		`track_entry(:A 1)`:          "track_entry|:A|1",
 		`track_exit(A,1)`:            "track_exit|A,1",

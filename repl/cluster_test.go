@@ -80,8 +80,8 @@ func newUnstartedNode(t *testing.T) *node.Node {
 	return newNode(t, cfg)
 }
 
-// start adds a node to the cluster, applying each change to its Config first, and returns its terminal once the node is
-// ready. Other nodes may not have noticed it yet; to be sure, run "await members N" on them.
+// start adds a node and returns its terminal once the node is ready. The optional functions adjust its Config first.
+// Other nodes may not have noticed it yet; to be sure, run "await members N" on them.
 func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal {
 	l.t.Helper()
 	l.port++
@@ -102,7 +102,7 @@ func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal
 	}
 }
 
-// newNode builds a node with a made-up live page URL for "ui" to print.
+// newNode builds a node. Its live page has a made-up URL, for "ui" to print.
 func newNode(t *testing.T, cfg node.Config) *node.Node {
 	t.Helper()
 	cfg.Page = func() string { return "http://127.0.0.1:4000/ui?key=K" }

@@ -178,7 +178,7 @@ func TestCompleteFiles(t *testing.T) {
 		`source "s`:            `sub/`,
 		"source ~/o":           "~/one.txt",
 		"source " + dir + "/o": dir + "/one.txt",
-		"source pipe/":         "", // opening a pipe would block
+		"source pipe/":         "", // must not open the pipe, which would block
 		"source nowhere/":      "",
 		"source one.txt ":      "echo:source one.txt ", // "source" takes one file, so this falls through to the session
 		"spaces ":              "echo:spaces ",

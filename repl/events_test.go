@@ -78,7 +78,6 @@ func TestManyVehiclesShareALine(t *testing.T) {
 	}
 }
 
-// Each time a slow reader's queue overflows, it must be told how many events it missed.
 func TestMissedEventsAreCounted(t *testing.T) {
 	const queueSize = 1 << 16
 	for name, form := range map[string]struct {
@@ -172,7 +171,7 @@ func TestEventDocuments(t *testing.T) {
 				case e.At.IsZero():
 					t.Errorf(`event %s has no timestamp, want a nonzero time in "at"`, line)
 				}
-				if e.Type != "gates_started" { // larry may still be announcing its gates
+				if e.Type != "gates_started" { // ignored, since larry may still be announcing its gates
 					got = append(got, strings.TrimSpace(e.Type+" "+e.Node+" "+e.Plate))
 				}
 			})
@@ -211,8 +210,8 @@ func TestWatchShowsEventsOfOtherNodes(t *testing.T) {
 	})
 }
 
-// A stalled terminal must not block the node. It must still get all its events later, followed by ErrGone if the node
-// has stopped.
+// A stalled terminal must not block the node. Once the terminal resumes, it must get all its events, followed by
+// ErrGone if the node has stopped.
 func TestWatchDoesNotWaitForSlowTerminals(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")

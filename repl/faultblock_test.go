@@ -35,7 +35,7 @@ func TestFaultsListsSidesOfClass(t *testing.T) {
 }
 
 func TestFaultsWithLongestNames(t *testing.T) {
-	const prefix = "parking-staging-eu-central-one-" // "#" stands for this in the table
+	const prefix = "parking-staging-eu-central-one-" // abbreviated to "#" in the test cases
 	details := regexp.MustCompile(` ON .*? BY #0`)
 	for _, c := range []struct {
 		name     string

@@ -30,7 +30,7 @@ func longestVehicle(i int) lot.Vehicle {
 
 var largestHead = lotfile.Lot{Format: lotfile.Format, Version: lotfile.Version, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
 
-// writtenSize saves count vehicles from longestVehicle with the given size limit, and returns the number of bytes written.
+// writtenSize saves the given number of maximum-length vehicles, subject to a size limit, and returns the bytes written.
 func writtenSize(count, limit int) (size int, err error) {
 	out := new(bytes.Buffer)
 	err = largestHead.Write(out, func(yield func(lot.Vehicle) bool) {

@@ -19,8 +19,8 @@ import (
 //go:embed internal/lotfile/testdata/example.json
 var exampleLot string
 
-// If two nodes load the same file concurrently, each vehicle must be restored only once. The CRDT ledger must restore
-// its conflicts too. Other commands must then treat loaded vehicles like any others.
+// If two nodes load the same file concurrently, each vehicle must be restored only once. The CRDT ledger must also
+// restore conflicting entries. Other commands must then treat loaded vehicles like any others.
 func TestSaveAndLoad(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {

@@ -34,7 +34,7 @@ func TestReadComparesNodes(t *testing.T) {
 	})
 }
 
-// If a peer has missed only a change of settings, "read" must report that it has the same vehicles.
+// If a peer has missed only a change of settings, "read" must report that the vehicles are the same.
 func TestReadTellsVehiclesFromOtherChanges(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, _ := l.start("larry"), l.start("gary")

@@ -17,7 +17,7 @@ func (l *testCluster) startAll(names []string) []*terminal {
 	return all
 }
 
-// podNames returns count names of the given length that differ only in their last character.
+// podNames returns names of the given length that differ only in their last character.
 func podNames(count, length int) (names []string) {
 	for i := range count {
 		names = append(names, fmt.Sprintf("%.*s-%d", length-2, "parking-staging-eu-central-one", i))
@@ -25,8 +25,8 @@ func podNames(count, length int) (names []string) {
 	return names
 }
 
-// execOnScreen runs line as if on a colour terminal of the given width. It fails the test if the answer is wider, and
-// returns it without colours.
+// execOnScreen runs line as if on a colour terminal of the given width, and returns the answer without colours. It
+// fails the test if the answer is wider.
 func execOnScreen(at terminal, width int, line string) string {
 	at.t.Helper()
 	at.opt.Width = width

@@ -141,7 +141,7 @@ func TestLongWordAllocs(t *testing.T) {
 	testkit.CheckAllocs(t, 500, 1, func() { Parse(line) })
 }
 
-// The parser looks ahead after a semicolon. Long runs of semicolons or spaces must not change the result.
+// The parser limits its lookahead after a semicolon. Long runs of semicolons or spaces must still parse correctly.
 func TestParseFarBehindSemicolon(t *testing.T) {
 	word := "A" + strings.Repeat(";", 1000) + "B"
 	for line, want := range map[string]string{

@@ -108,7 +108,7 @@ func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 			}
 		}
 		larry.mustExec("track_exit \"\u00dc 1\"")
-		larry.mustExec("larry> why \"U\u0308 1\"") // the live page may send a line with its pasted prompt
+		larry.mustExec("larry> why \"U\u0308 1\"") // a line from the live page may include a pasted prompt
 		larry.mustExec("track_entry \"U\u0308 1\" 1")
 		larry.mustExec("gate 1 exit \"\u00dc 1\"")
 	})

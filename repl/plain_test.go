@@ -34,10 +34,10 @@ func TestPlainKeepsPrintableText(t *testing.T) {
 	}
 }
 
-// Any error may reach a user, so Plain must strip package prefixes such as "repl: ". The test scans the source for
+// Most errors can reach a user, so Plain must strip package prefixes such as "repl: ". The test scans the source for
 // error messages and tries each one.
 func TestPackageNamesReachNobody(t *testing.T) {
-	exceptions := regexp.MustCompile(`^(history: |` + // not the package here: "larry keeps no history: CAUSE"
+	exceptions := regexp.MustCompile(`^(history: |` + // reads as an ordinary word in "larry keeps no history: CAUSE"
 		`session: Config|lot: $|prompt: |repl: quit|repl: the node is to die)`) // never shown to users
 	begin := regexp.MustCompile("(?:errors\\.New\\(|Errorf\\(|Usagef\\(|Refuse\\([\\w.]+,|Error\\(\\) string \\{\\s*return)\\s*[\"`](\\w+: [^\"`]*)")
 	packages, texts := make(map[string]bool), make(map[string]string) // texts maps each message to its file

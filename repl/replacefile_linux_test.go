@@ -17,8 +17,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Saving through a symlink must fsync the link's directory, which holds the backup, and the target's directory. The
-// save must succeed even if a sync fails. Inject fails the test if the call is never attempted.
+// Saving through a symlink must fsync both the target's directory and the link's, which holds the backup. The save must
+// succeed even if a sync fails. fulldisk.Inject fails the test unless the system call is attempted.
 func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	for name, fault := range map[string]fulldisk.Fault{
 		"sync of the file's directory":   {Calls: []string{"fsync"}, Error: "EINVAL", When: "1+", Files: []string{"real"}},

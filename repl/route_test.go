@@ -12,7 +12,7 @@ import (
 )
 
 // TestEveryEntrance, in cmd/parking, covers node prefixes such as "gary>" for every way of entering a command. It
-// starts processes and needs the long tag.
+// starts processes and needs the "long" build tag.
 
 // For a line such as "gary> read", the text after the prefix is sent to gary and parsed again. That must yield the same
 // command and arguments, and no further node prefix.

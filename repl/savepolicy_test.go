@@ -74,9 +74,8 @@ func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	}
 }
 
-// Two nodes take turns saving to one file, which each time holds a change that the saving node may not have received
-// yet. "save" must wait for the change rather than make a backup. The link delay leaves time to pull a lost change
-// within catchUpTimeout.
+// Two nodes take turns saving to one file, so the file may hold a change that is still in flight. "save" must wait for
+// the change rather than make a backup. The link delay is short enough to pull a lost change within catchUpTimeout.
 func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
@@ -100,7 +99,7 @@ func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 }
 
 // "load" attributes entries to made-up replicas, which are the same in every cluster that loads the file. "save" must
-// not conclude from them that it has missed changes from those other clusters, and wait or make a backup.
+// not conclude that it has missed changes from those other clusters, so it must neither wait nor make a backup.
 func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "lot")

@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 )
 
-// newVisitor returns a shell on larry that can connect to gary, and a count of how many such connections were closed.
+// newVisitor returns a shell on larry that can connect to gary, and a counter of closed connections.
 func newVisitor() (s *testShell, gary *echo, disconnected *int) {
 	s, gary, disconnected = newTestShell(Options{}), new(echo), new(int)
 	s.Name = "larry"

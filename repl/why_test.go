@@ -50,7 +50,7 @@ func TestWhy(t *testing.T) {
 	})
 }
 
-// If the clock of a change's author was wrong, "why" must show that clock's time as well as the hybrid timestamp.
+// If a change comes from a node whose clock was wrong, "why" must show that clock's time as well as the hybrid timestamp.
 func TestWhyShowsAWrongClock(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	if mode, ok := os.LookupEnv(helperEnv); ok {
 		os.Exit(helper(mode))
 	}
-	testkit.SetParallel(4) // the tests mostly wait for their terminals
+	testkit.SetParallel(4) // regardless of CPU count, since the tests mostly wait for their terminals
 	testkit.SeedRapid()
 	goleak.VerifyTestMain(m)
 }

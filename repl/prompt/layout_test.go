@@ -13,7 +13,7 @@ import (
 )
 
 // A terminal moves a wide character to the next row if only one column is left. After any edit, the prompt must wrap
-// the line exactly as the terminal would if it were printed in one go.
+// the line exactly as the terminal would wrap the same text printed in one go.
 func TestWideCharactersAtTheEdge(t *testing.T) {
 	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -87,8 +87,8 @@ func TestMenuBehindWideCharacters(t *testing.T) {
 	s.waitReport("exec say " + wide + "東京 gates")
 }
 
-// The menu measures whole strings, while the cursor advances rune by rune. They must agree on emoji that have a
-// variation selector, or the menu's columns won't line up.
+// The menu measures whole strings, while the cursor advances rune by rune. They must agree on the width of an emoji
+// with a variation selector, or the menu's columns won't line up.
 func TestMenuAndCursorAgreeOnEmojiWidth(t *testing.T) {
 	for _, text := range []string{"I ❤\ufe0f NY", "1\ufe0f\u20e3"} {
 		got := span{text: text}.width()

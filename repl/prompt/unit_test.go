@@ -42,7 +42,7 @@ func TestLongestRecallableLine(t *testing.T) {
 // Tab must extend a word to the common prefix of its completions, unless that would lose what the user typed.
 func TestReplacementOfWord(t *testing.T) {
 	for _, c := range []struct {
-		word, entries, want string // entries is |-separated; want is "" for no replacement
+		word, entries, want string // entries are separated by |; an empty want means no replacement
 		change              func(*menu)
 	}{
 		{word: "re", entries: "read", want: "read"},
@@ -93,7 +93,8 @@ func TestPlaceOfCursor(t *testing.T) {
 	}
 }
 
-// Truncated menu text must exactly fill the width and keep its surrounding spaces.
+// Truncated menu text must exactly fill the width and keep its surrounding spaces. If no character fits, the result
+// must be empty.
 func TestShortenMenuText(t *testing.T) {
 	for _, c := range []struct {
 		text  string

@@ -40,7 +40,7 @@ func settingsIn(t *testing.T, text string) (map[string]any, error) {
 		}
 	}
 	if s.SourceKind("cookie") == "file" {
-		values["cookie"] = s.Cookie // Describe hides the cookie
+		values["cookie"] = s.Cookie // read it directly, since Describe hides the cookie
 	}
 	return values, nil
 }

@@ -147,8 +147,8 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 	}
 }
 
-// Read must report the right line for a syntax error at any position, although encoding/json describes such errors
-// differently in each Go version.
+// Read must report the right line for a syntax error anywhere after the "format" field, although encoding/json
+// describes such errors differently in each Go version.
 func TestFaultAnywhereInLot(t *testing.T) {
 	isInText := false
 	for at, r := range exampleLot {
@@ -170,7 +170,7 @@ func TestFaultAnywhereInLot(t *testing.T) {
 			isInText = !isInText
 		}
 		if !strings.Contains(before, Format) {
-			continue // not yet recognizable as a saved lot
+			continue // damage this early can make the file unrecognizable
 		}
 		for text, want := range cases {
 			if _, err := Read("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
@@ -180,7 +180,6 @@ func TestFaultAnywhereInLot(t *testing.T) {
 	}
 }
 
-// Given a file that isn't a saved lot, Read must say so and, where possible, suggest what to do.
 func TestLoadNamesOtherFiles(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"lot.json":     {"\r\n", `is empty; "load" reads only files that "save" has written`},
@@ -211,8 +210,8 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 	}
 }
 
-// "save" replaces only files that Recognize accepts, so Recognize must accept a damaged lot as long as its "format"
-// field is intact.
+// "save" won't overwrite a non-empty file unless Recognize accepts it, so Recognize must accept a damaged lot whose
+// "format" field is intact.
 func TestBeginningOfSavedLot(t *testing.T) {
 	for text, want := range map[string]bool{
 		exampleLot: true, exampleLot[:30]: true, `{"a":[1,{}],"format":"parking lot","version":9`: true, `{"format":"parking lot"`: true,

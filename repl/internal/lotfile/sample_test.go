@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Read and Sample must tolerate a missing or malformed version vector ("seen"). Sample is called with two limits, so
-// that it stops early once and parses the whole file once.
+// Read and Sample must tolerate a missing or malformed version vector ("seen"). Sample runs with two limits: one stops
+// it early, and the other lets it parse the whole file.
 func TestVersionVectorIsOptional(t *testing.T) {
 	for name, c := range map[string]struct {
 		field string

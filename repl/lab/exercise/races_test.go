@@ -76,8 +76,8 @@ const (
 	pauseListed = `{"faults":[{"what":"pause gary","links":[]}]}`
 )
 
-// In lesson 1, gary must still list a vehicle that has left. A solution that pauses gary must pass even if gary, once
-// resumed, applies the queued exit before answering "read".
+// Lesson 1's exercise is to make gary list a vehicle that has left. A solution that pauses gary must pass even if gary,
+// once resumed, applies the queued exit before answering "read".
 func TestStaleReadAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -97,8 +97,8 @@ func TestStaleReadAtPausedNode(t *testing.T) {
 	}
 }
 
-// In lesson 9, an entry must be lost. A solution that only delays it by pausing gary must fail even if gary, once
-// resumed, answers its first command before applying the queued entry.
+// Lesson 9's exercise is to lose an entry. A solution that only delays the entry by pausing gary must fail even if
+// gary, once resumed, answers its first command before applying the queued entry.
 func TestEntryWaitsAtPausedNode(t *testing.T) {
 	f := new(fakeNodes)
 	f.answer = func(command string) string {
@@ -121,8 +121,8 @@ func TestEntryWaitsAtPausedNode(t *testing.T) {
 	}
 }
 
-// In lesson 6, larry must lose its gates because of two cuts. A solution must pass even if the takeover happens before
-// the grader can query larry after the second cut.
+// Lesson 6's exercise is to get larry declared dead while it still runs a gate. A solution must pass even if the gates
+// fail over after the second cut, before the grader can query larry.
 func TestTakeoverRightAfterCut(t *testing.T) {
 	const firstCut, secondCut = "gary> link larry>gary cut", "gary> link larry>harry cut"
 	f := new(fakeNodes)

@@ -46,7 +46,7 @@ type testPage struct {
 	t    *testing.T
 }
 
-// newTestPage serves a page on a free port. If change is non-nil, it can adjust the HTTP server before it starts.
+// newTestPage serves a page on a free port. The optional function adjusts the HTTP server before it starts.
 func newTestPage(t *testing.T, change func(*httptest.Server)) *testPage {
 	t.Helper()
 	c := &fakeCluster{events: make(chan []*watch.Event), exec: func(_ context.Context, line string) (string, lot.Code) { return line, "" }}

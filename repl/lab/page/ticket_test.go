@@ -36,8 +36,8 @@ func (t ticketTest) issue() string {
 	return reply.Address
 }
 
-// expect sends a request from the IP address from, and checks the response. Only a 200 may set a cookie, and it must.
-// No response may reveal the page's key.
+// expect sends a request from the given client IP, and checks the response. A cookie must be set if and only if the
+// status is 200. No response may reveal the page's key.
 func (t ticketTest) expect(method, address, from string, status int, text string, headers ...string) {
 	t.Helper()
 	r, w := httptest.NewRequest(method, address, nil), httptest.NewRecorder()
@@ -64,13 +64,14 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.issue()
-		// Reuse must be reported even after expiry, so that a slow browser still learns of a theft.
+		// Reuse must be reported even after expiry, so that a user with a slow browser still learns that the ticket was
+		// stolen.
 		p.expect("GET", first, "127.0.0.1", 410, "was already used")
 	})
 }
 
 // A one-time ticket is exchanged for a session cookie, which must not reveal the page's key or obtain more tickets. A
-// second use of the ticket suggests theft, so it must revoke the cookie and close its event streams.
+// second use of the ticket suggests theft, so the server must revoke the cookie and close its event streams.
 func TestSecondUseRevokesPass(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)

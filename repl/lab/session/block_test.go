@@ -35,7 +35,7 @@ func TestNoLineOfPageIsDropped(t *testing.T) {
 	const played, refused = false, true
 	for _, c := range []struct {
 		text      string
-		line      int // counted from the start of text
+		line      int // line number, not counting pageHead
 		isRefused bool
 	}{
 		{"<!--parking\na> read\n   7 taken -->\n", 3, played},

@@ -22,7 +22,7 @@ func TestRecordingOnFullDisk(t *testing.T) {
 				}
 				_, _ = fmt.Fprintln(r, "larry> read")
 				if err := r.Close(true); err != nil {
-					return fmt.Errorf("%s: %w", path, err) // TestWriter requires the path, which "parking demo" adds
+					return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path in the error, so add it as "parking demo" does
 				}
 				return nil
 			}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)

@@ -173,7 +173,6 @@ func TestParseRefusesOtherEncodings(t *testing.T) {
 	}
 }
 
-// Parse must accept the quotes, dashes and ellipses that word processors substitute.
 func TestParseTypographicCharacters(t *testing.T) {
 	s, err := Parse("x.park", strings.NewReader("start larry —spaces 3\nlarry> read\n   … “ABC 123” 1 … larry\n   1–2 ‘larry’\n"))
 	if err != nil {

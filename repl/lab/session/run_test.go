@@ -405,7 +405,7 @@ func TestNodesAreIsolated(t *testing.T) {
 	cfg := testConfig(t, &out)
 	cfg.Env = append(cfg.Env, "PARKING_JOIN=elsewhere:1", "PARKING_RUNTIME_DIR=/elsewhere", "OTHER=1")
 	r := playScript(t.Context(), t, cfg, "start larry\nlarry> status\n mode -rw------- \n env OTHER=1\n env PARKING_RUNTIME_DIR="+cfg.Temp+" ...")
-	if r.Err == nil { // cfg.Temp is only a prefix of the printed path
+	if r.Err == nil { // the script must fail, since cfg.Temp is only a prefix of the printed path
 		t.Error("an expectation matched part of a word")
 	}
 	if got := out.String(); strings.Contains(got, "elsewhere") || !strings.Contains(got, "env PARKING_RUNTIME_DIR="+filepath.Join(cfg.Temp, "parking-")) {

@@ -78,7 +78,7 @@ func TestEventsNeverInterruptLines(t *testing.T) {
 	var events sync.WaitGroup
 	tr.Next = func(ctx context.Context) error {
 		events.Go(func() { _ = tr.Show(ctx, Scene{Event: "while typed"}) })
-		time.Sleep(time.Millisecond) // gives the event time to interrupt the line
+		time.Sleep(time.Millisecond) // give the event a chance to interrupt the line
 		return nil
 	}
 	for _, c := range []Scene{{Event: "before"}, {Node: "larry", Command: "gates"}, {Event: "while waited for"}, {Answer: "row 1\nrow 2\n"}, {Event: "after"}} {

@@ -56,7 +56,6 @@ func TestLessonInSlides(t *testing.T) {
 	}
 }
 
-// Once the reader has answered a prediction, the steps after it must play without another key press.
 func TestStepsFollowPrediction(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\n> **Predict.** One?\n\n"+
 		"```parking\nstart a\na> heal\na> await converged\na> read\n```\n\n> **Result.** Two.\n\n```parking\na> spaces\n```\n"))
@@ -69,7 +68,8 @@ func TestStepsFollowPrediction(t *testing.T) {
 	}
 }
 
-// In a lesson, one key press must play all the steps up to the next text. In a talk, they must wait for separate presses.
+// In a lesson, one key press must play all the steps up to the next text. In a talk, each step must wait for its own
+// press, except "await" and the opening "start".
 func TestStepsOfLessonPlayTogether(t *testing.T) {
 	const steps = "start a b\na> heal\na> await converged\n\nkill b\na> read\n# One.\na> await members 1\na> gates\na> spaces\n"
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\n```parking\n"+steps+"```\n\nTwo.\n\n```parking\na> status\n```\n"))

@@ -94,7 +94,6 @@ func TestPictureReplacesOlderOne(t *testing.T) {
 	}
 }
 
-// Record must not overwrite anything but an empty file or one of parking's own recordings.
 func TestRecordReplacesOnlyRecordings(t *testing.T) {
 	glance, err := os.ReadFile("../../../docs/glance.svg")
 	if err != nil {

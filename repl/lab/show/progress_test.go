@@ -96,7 +96,7 @@ func TestUnusualProgressFile(t *testing.T) {
 func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 	dir := t.TempDir()
 	of := session.Lessons()[0]
-	// play runs the lesson up to step last, and counts how often it waits for a key.
+	// play runs the given number of steps, and counts how often the lesson waits for a key.
 	play := func(last int) (l *lesson, waits int) {
 		p, err := readProgress(settings.Env{"XDG_STATE_HOME=" + dir})
 		if err != nil {
@@ -206,7 +206,7 @@ func TestLessonStopsAtQuestion(t *testing.T) {
 	}
 }
 
-// The exercise has no slides, so the terminal and the live page must show it at the end.
+// The exercise has no slides, so the terminal and the live page must show it when the lesson ends.
 func TestLessonEndsWithExercise(t *testing.T) {
 	var out strings.Builder
 	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
@@ -226,7 +226,7 @@ func TestProgressOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lessons.json", func(path string) error {
 		p := &progress{path: path, Lessons: make(map[int]lessonProgress)}
 		if err := p.update(1, func(l *lessonProgress) { l.Done = true }); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // TestWriter requires the path, but err names a temporary file
+			return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path in the error, but err names a temporary file
 		}
 		return nil
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)

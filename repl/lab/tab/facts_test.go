@@ -77,7 +77,7 @@ func readFacts(answer string) (all facts) {
 		has, words := factsOf(row), make(map[string]int)
 		for _, w := range strings.FieldsFunc(row, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 			words[w]++
-			has[w] = max(has[w], words[w]) // an expectation may quote just part of an outcome
+			has[w] = max(has[w], words[w]) // count single words too, since an expectation may quote part of an outcome
 		}
 		all = append(all, has)
 	}

@@ -47,7 +47,8 @@ func TestFalseExpectationsFail(t *testing.T) {
 				t.Errorf("%s: a wrong %s passes: %s\n%s", a.file, kind, expectation, a.text)
 			}
 		}
-		// Collect true expectations to falsify: the answer's own rows, and any from other sessions that it meets.
+		// Collect true expectations to falsify: the answer's own rows, and any expectations from other sessions that
+		// the answer meets.
 		truths := strings.Split(strings.TrimSpace(a.text), "\n")
 		for _, e := range expected[a.command] {
 			if facts.refute(e) {

@@ -228,7 +228,8 @@ func linksInForce(t *testing.T, p *process) map[faultyLink]bool {
 	return links
 }
 
-// readPast reads hub's history as a newly opened page would, and returns the faulty links at the first count vehicle entries.
+// readPast reads hub's history as a newly opened page would, until it has seen the given number of vehicles enter. It
+// returns the links that were faulty at each entry.
 func readPast(t *testing.T, hub *watch.Hub, count int) marks {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
