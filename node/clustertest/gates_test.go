@@ -290,8 +290,8 @@ func TestNewOwnerHasAllAdmissions(t *testing.T) {
 	})
 }
 
-// A call to a gate on a silent node must return in bounded time. If it fails, the error must be "unknown", or
-// "unreachable" if the vehicle definitely didn't enter.
+// A call to a gate across a partition must return in bounded time. It may fail with "unknown" or "unreachable", but
+// "unreachable" must mean that the vehicle didn't enter.
 func TestGateOnUnreachableNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

@@ -311,7 +311,7 @@ func TestGateReplyWithInvalidChange(t *testing.T) {
 	})
 }
 
-// otherDelta substitutes delta for the changes that a node returns in replies to gate requests.
+// otherDelta wraps a PeerHandler, and replaces any delta in a Pass reply with a fixed one.
 type otherDelta struct {
 	wireconnect.PeerHandler
 	delta []byte

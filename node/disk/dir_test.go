@@ -106,7 +106,7 @@ func TestTornWrite(t *testing.T) {
 func TestShortSegment(t *testing.T) {
 	const refused, reported, opened, block = "refused", "reported", "opened", mapped.GrowthSize
 	for name, c := range map[string]struct {
-		last int // size of the final, unsynced record; about 8,000 bytes precede it
+		last int // payload size of the final, unsynced record, which starts in the second 4 KiB page
 		size func(end int) int
 		want string
 	}{

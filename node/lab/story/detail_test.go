@@ -181,8 +181,8 @@ func TestQuickRestart(t *testing.T) {
 	}
 }
 
-// When a gate moves off a running node, the story must include a "gate move" command. The exception is a node that
-// leaves soon afterwards, because it was handing over its gates.
+// When a gate moves off a running node, the story must include a "gate move" command. If the node leaves soon
+// afterwards, the move was part of its handover, so the command must be omitted.
 func TestMovesByLeavingNodes(t *testing.T) {
 	for stayed, isMove := range map[time.Duration]bool{time.Second: false, leaveTime - 2*time.Second: false, leaveTime: true, time.Hour: true} {
 		w := newCluster(t)

@@ -208,7 +208,8 @@ func TestEachLibraryMetricIsExported(t *testing.T) {
 	}
 }
 
-// Every field of Gauges must show up as a metric. Until the node has joined, only parking_ready may appear.
+// Each field of Gauges except Known must change its own series, and no others. Until the node has joined, parking_ready
+// must be the only gauge.
 func TestEachGaugeIsExported(t *testing.T) {
 	var now node.Gauges
 	registry := prometheus.NewRegistry()

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A <!-- subject: ... --> comment in any Markdown file must select which parts of the live page are hidden. A lesson
-// may list them in <!-- hide: ... --> instead.
+// <!-- subject: TOPIC --> must hide the parts of the live page that TOPIC doesn't need. A lesson can list the parts in
+// <!-- hide: ... --> instead. Outside a lesson, an unknown topic is an ordinary comment.
 func TestSubjects(t *testing.T) {
 	const steps = "\n\n```parking\nstart larry\n```\n"
 	for comment, want := range map[string][2]string{
