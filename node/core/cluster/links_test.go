@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// Every live member must have a link. The link must be closed when the member fails, leaves, restarts or changes
+// Every live member must have a link. The link must be closed each time the member fails, leaves, restarts or changes
 // address. After a leave, in-flight calls must get time to finish.
 func TestLinksFollowMembers(t *testing.T) {
 	inLab(t, func(l *lab) {

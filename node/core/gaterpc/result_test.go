@@ -12,7 +12,7 @@ import (
 	"parking/node/core/peer"
 )
 
-// A refusal from the gate's node must reach the caller with its code and message intact.
+// Whatever its reason, a refusal from the gate's node must reach the caller with its code and message intact.
 func TestEachRefusalReachesCaller(t *testing.T) {
 	if err := decodeResult(encodeResult(1, nil)); err != nil {
 		t.Errorf("a success became %v", err)

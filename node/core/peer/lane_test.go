@@ -40,8 +40,8 @@ func sized(t *testing.T, size int) *wire.PushRequest {
 	return m
 }
 
-// A Lane must carry messages of up to maxMessage bytes, survive long idle periods, and acknowledge every message not
-// marked Unconfirmed.
+// A Lane must carry messages of up to maxMessage bytes and reject larger ones. It must also survive long idle periods,
+// and acknowledge every message not marked Unconfirmed.
 func TestLaneCarriesMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var received []*wire.PushRequest

@@ -66,8 +66,9 @@ func pull(t *testing.T, r *Replicator, d *crdt.Document, req *wire.PullRequest) 
 	return messages, isBehind
 }
 
-// Every kind of pull must bring the caller up to date, or tell the caller that it needs a full state. A second pull
-// must then take at most one message. If sending a message fails, Answer must stop immediately and return that error.
+// However far behind the caller is, every kind of pull must bring it up to date or tell it that it needs a full state.
+// A second pull must then take at most one message. If sending a message fails, Answer must stop immediately and return
+// that error.
 func TestAnswersAreComplete(t *testing.T) {
 	for _, c := range []struct {
 		name          string

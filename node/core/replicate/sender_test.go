@@ -62,7 +62,7 @@ func TestSendersMakeNodesPullAfterALoss(t *testing.T) {
 		time.Sleep(time.Second)
 		d.write(4)
 		time.Sleep(time.Second)
-		// A failed push is retried once on a new connection, so the push of two mutations appears twice.
+		// A push that fails on a reused stream is retried once on a new one, so the push of two mutations appears twice.
 		d.wantPushes("after a failure", "peer-00", 1, batchSize, batchSize, batchSize, batchSize, -1, 2, 2, -1, 4)
 	})
 }
