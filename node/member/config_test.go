@@ -100,8 +100,8 @@ func TestLargestEventFitsLANPacket(t *testing.T) {
 	})
 }
 
-// A packet's message count is a single byte, so a probe must never piggyback more than 255 messages, however many are
-// queued. Otherwise the receiver couldn't decode the probe, and wouldn't ack it.
+// A packet's message count is a single byte, so a probe and its piggybacked messages must never number more than 255,
+// however many are queued. Otherwise the receiver couldn't decode the probe, and wouldn't ack it.
 func TestMaximumMessagesPerPacket(t *testing.T) {
 	for _, profile := range []member.Profile{member.Laptop, member.LAN} {
 		t.Run(string(profile), func(t *testing.T) {

@@ -208,7 +208,7 @@ func TestReportWithoutMessage(t *testing.T) {
 func TestRandomMembers(t *testing.T) {
 	inGroup(t, 2*member.Fanout, member.Fanout, func(g *group) {
 		received := make(map[string]bool)
-		for range 20 { // about one run in 80,000 fails by chance
+		for range 20 { // about one run in 87,000 fails by chance
 			g.send("news")
 			for name := range g.await(time.Second) {
 				received[name] = true

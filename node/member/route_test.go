@@ -125,7 +125,7 @@ func newRelay(name string, queue ...[]byte) *routeTracker {
 	return r
 }
 
-// A duplicate that arrives 100 events late, about half a second in a busy cluster, must still hit the decoder's cache.
+// A duplicate that arrives 100 events late (half a second at 200 events a second) must still hit the decoder's cache.
 func TestLateCopyIsNotDecodedAgain(t *testing.T) {
 	r := newRelay("larry")
 	stamped := func(i int) []byte {
