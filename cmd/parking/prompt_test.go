@@ -23,7 +23,7 @@ func TestEventsAboveLine(t *testing.T) {
 	h.run("--sname", "gary", "-c", "track_entry THEIRS 2", "-c", "await converged")
 	larry.expect(`  \+ gary joined +2 nodes\n`)
 	larry.expect(`  > THEIRS came by gate 2 +gary\n`)
-	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the half-typed line may be redrawn only after the last event
+	larry.expect(`  - gary left +1 node\n.*?larry> track_entry HALF`) // the redraw of the half-typed line can lag until the last event
 	larry.send(" 1\r")
 	larry.expect(`^ok   98 of 100 spaces free$`)
 	larry.send("events off\r")

@@ -211,7 +211,7 @@ func TestFailedLabClosesWindow(t *testing.T) {
 
 func TestInterruptedLabClosesWindow(t *testing.T) {
 	h := newFakeTmuxHost(t)
-	h.env = append(h.env, "TEST_NO_NODE=") // unset, so that "parking lab" waits for a node that never starts
+	h.env = append(h.env, "TEST_NO_NODE=") // cleared, so that "parking lab" waits for a node that never starts
 	w := h.open(40, "lab", "larry", "gary")
 	log := func() string {
 		b, _ := os.ReadFile(filepath.Join(w.dir, "tmux.log"))

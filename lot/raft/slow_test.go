@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// With 400 ms of latency, every member must still serve reads and writes, both before and after a leader failover.
+// With about 400 ms of latency, every member must still serve reads and writes, both before and after a leader failover.
 func TestSlowLinks(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.network.delay, w.network.least = 400*time.Millisecond, 390*time.Millisecond
