@@ -16,7 +16,7 @@ import (
 func TestOwnerCrashesInLargeCluster(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		size := 40
-		if testkit.Race || !testkit.Long { // just large enough for each node to have only three watchers
+		if testkit.Race || !testkit.Long { // just large enough for only three watchers per node, even after the first crash
 			size = cluster.MaxWatchAll + 2
 		}
 		l.start("node-01")

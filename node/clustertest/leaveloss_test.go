@@ -151,7 +151,8 @@ func TestWarningBehindCut(t *testing.T) {
 	}
 }
 
-// To decide which nodes are cut off, the verdict must use the fault itself, not its description, which is arbitrary text.
+// To decide which nodes are still cut off, the verdict must use the fault itself and any later heals, not the fault's
+// description, which is arbitrary text.
 func TestVerdictIgnoresDescriptions(t *testing.T) {
 	for _, c := range []struct {
 		description, healed string
