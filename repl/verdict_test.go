@@ -154,8 +154,8 @@ func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	}
 }
 
-// The verdict must show the evidence for a broken promise. With JSON output, the command's error must not add a second
-// document.
+// The verdict must show the evidence for a broken promise, and omit an allowed finding that has no events. With JSON
+// output, the command's error must not add a second document.
 func TestAnswersForABrokenPromise(t *testing.T) {
 	at := time.Date(2026, 1, 2, 12, 3, 1, 0, time.UTC)
 	r := verdict.Report{Ledger: "crdt", Outcome: verdict.Broken, Reached: []string{"gary"}, Checks: []verdict.Check{

@@ -180,8 +180,8 @@ func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
 	// Any input advances a slide, so the "7"s lead to the first question, which rejects 7 as a choice. "1" is a wrong
-	// answer, but still plays the question's commands. Five presses of Enter then reach step 8, since "await" steps
-	// don't wait for a key.
+	// answer, but still plays the question's commands. Five presses of Enter then lead through the next slides and
+	// "isolate" to step 8.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {

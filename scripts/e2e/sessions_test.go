@@ -283,7 +283,7 @@ func falsify(t *testing.T, path string) (file, before, after string, line int) {
 }
 
 // A wrong expectation must fail the session with a clear message, and --update must correct that line and nothing else.
-// The three sessions cover plain text, JSON fields and a Markdown page.
+// The test falsifies the first expected answer in two session files and a Markdown page.
 func TestWrongExpectation(t *testing.T) {
 	testkit.NeedsLong(t, "plays three sessions three times")
 	t.Parallel()
