@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// A node that starts during a cookie rotation must wait until the rotation completes or rolls back, whether the node
-// uses DNS or --join.
+// A node that starts during a cookie rotation must wait, whether it uses DNS or --join. It joins once the rotation is
+// rolled back or the coordinator's lock expires.
 func TestStartDuringRotation(t *testing.T) {
 	for _, tt := range []struct {
 		what string

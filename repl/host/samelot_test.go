@@ -55,7 +55,7 @@ func TestEntryDuringRotation(t *testing.T) {
 }
 
 // A node started without XDG_RUNTIME_DIR registers in the default runtime directory. If the user has that variable set,
-// FindNode must not silently use the node, but explain how to reach it.
+// FindNode must fail with an error that explains how to reach the node.
 func TestNodeInDefaultDirectory(t *testing.T) {
 	dir, err := discover.RuntimeDir("", "")
 	testkit.Needs(t, "the default runtime directory", err)

@@ -366,8 +366,8 @@ func TestOtherRecords(t *testing.T) {
 	}
 }
 
-// A page must get a failover record only once a browser has opened it, so that unused pages aren't taken over. A node
-// that took over a page must release the port if no browser has it open.
+// A page must have no failover record until a browser opens it, so that unused pages aren't taken over. A node that
+// took over a page must release the port if no browser has it open.
 func TestUnusedPagesEnd(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")

@@ -72,8 +72,8 @@ func (l *eventLog) listen(node string, bus *event.Bus) {
 	bus.Applied.Attach(func(e event.Applied) { l.add("%s applied %d by %v", node, len(e.Changes), e.Way) })
 }
 
-// Each message must cause the expected events exactly once, with the right counts. The test covers gossip, pushes and
-// pulls, and changes that are new, known, forged or malformed.
+// A replicator must publish one event for each delta that it merges or rejects, whether it arrives by gossip, push or
+// pull. A Merged event must count the new, known and forged changes.
 func TestDeltasAreAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var events eventLog
