@@ -141,7 +141,7 @@ func TestJSONAnswers(t *testing.T) {
 	})
 }
 
-// stub is a Node with canned results, for states that a healthy cluster never reaches.
+// stub is a Node with canned results, mostly for states that a healthy cluster never reaches.
 type stub struct {
 	Node
 	gates   []node.GateState
@@ -278,8 +278,8 @@ func TestAnswersFitTheScreen(t *testing.T) {
 		for _, width := range []int{60, 80, 200} {
 			for _, c := range commands {
 				lines := []string{"help " + c.Name}
-				// Also run the commands that need no arguments, except the fatal "kill-node". Skip "story" because its
-				// output isn't wrapped.
+				// Also run most of the commands that need no arguments. Skip "kill-node" because it's fatal, and
+				// "story" because its output isn't wrapped.
 				if c.run != nil && c.minArgs == 0 && c.maxArgs <= 1 && c.Name != "kill-node" && c.Name != "story" {
 					lines = append(lines, c.Name)
 				}
@@ -288,7 +288,7 @@ func TestAnswersFitTheScreen(t *testing.T) {
 					at := *larry
 					at.opt.Width, at.opt.Color = width, true
 					narrow := text.StripEscape(at.mustExec(line))
-					// Don't compare the words of "help", which lists examples only when piped.
+					// Don't compare the words of "status", or of "help", which lists examples only when piped.
 					if squeeze(narrow) != squeeze(wide) && line != "help" && line != "status" {
 						t.Errorf("%s on %d columns:\n%s\non any:\n%s", line, width, narrow, wide)
 					}

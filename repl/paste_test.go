@@ -91,7 +91,7 @@ func TestParseReadsSuggestions(t *testing.T) {
 	}
 }
 
-// Commands must find a plate however it's typed, even if a Go program stored it in another Unicode form.
+// Commands must find a plate even if it's typed in one Unicode form and was stored, by a Go program, in another.
 func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
@@ -173,7 +173,7 @@ func TestRunReadsAllCommonTextFiles(t *testing.T) {
 	}
 }
 
-// A command that isn't valid UTF-8 must be rejected before it reaches the node. Comments may use any encoding.
+// A command that isn't valid UTF-8 must be rejected before it reaches the node. Latin-1 in a comment is tolerated.
 func TestRunRefusesOtherEncodings(t *testing.T) {
 	const codePage, noMark = "a letter here is not in UTF-8", "this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark"
 	for file, want := range map[string]string{

@@ -17,7 +17,7 @@ func TestPlainMakesOneLine(t *testing.T) {
 	checkEqual(t, "the text", Plain(errors.New("it said:\n  one\ntwo\x1b[2J")), "it said: one; two?[2J")
 }
 
-// Plain must not alter printable user input, even if it looks like a package prefix such as "node: ". An error passes
+// Plain must not alter printable user input, even if it looks like a package prefix such as "node: ". An error can pass
 // through Plain three times: on the node, in a LineError and at the terminal.
 func TestPlainKeepsPrintableText(t *testing.T) {
 	seed := testkit.Seed(t)

@@ -37,8 +37,8 @@ func (a *terminal) mustKeepBackup(path string) {
 	}
 }
 
-// A node that restarts behind a cut is missing the lot's vehicles. It may save to a new file, but must not overwrite a
-// saved lot until it has caught up.
+// A node that restarts behind a cut is missing the lot's vehicles. Until it catches up, it must not overwrite a file
+// that holds them. It may still create and overwrite a file of its own.
 func TestSaveWhileCutOff(t *testing.T) {
 	dir := t.TempDir()
 	backup := filepath.Join(dir, "lot.json")

@@ -40,8 +40,8 @@ func TestLotStaysSaved(t *testing.T) {
 	})
 }
 
-// If the lot changes during a save, IsSaved must report false, unless the change only moved a gate. IsSaved must also
-// work with terminals older than 0.5.0, which don't tell the node when a save starts.
+// If the lot changes after "save" has read it, IsSaved must report false, unless the change only moved a gate. IsSaved
+// must also work with terminals older than 0.5.0, which don't tell the node when a save starts.
 func TestChangeDuringSave(t *testing.T) {
 	for name, c := range map[string]struct {
 		beforeRead, afterRead string

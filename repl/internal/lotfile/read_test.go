@@ -211,7 +211,7 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 }
 
 // "save" won't overwrite a non-empty file unless Recognize accepts it, so Recognize must accept a damaged lot whose
-// "format" field is intact.
+// opening brace and "format" field are intact.
 func TestBeginningOfSavedLot(t *testing.T) {
 	for text, want := range map[string]bool{
 		exampleLot: true, exampleLot[:30]: true, `{"a":[1,{}],"format":"parking lot","version":9`: true, `{"format":"parking lot"`: true,

@@ -36,7 +36,8 @@ func TestVerdictAtTheEnd(t *testing.T) {
 	}
 }
 
-// Screen.Next must be called before each step. If it returns an error, the run must stop without playing that step.
+// Screen.Next must be called before each step that waits for the audience. If it returns an error, the run must stop
+// without playing that step.
 func TestRunStepByStep(t *testing.T) {
 	const page = "# Title\n\n```parking\nstart larry\nlarry> gates\n```\n\n## Second\n\n```parking\n# prose\nlarry> gates\n```\n"
 	for last := 1; last <= 4; last++ {

@@ -343,7 +343,7 @@ func TestReadWithLateDigest(t *testing.T) {
 	}
 }
 
-// Once CleanupContext is done, cleanup must kill the nodes without waiting or reporting an error.
+// Once CleanupContext is done, cleanup must kill a node that ignores SIGTERM without reporting an error.
 func TestHurriedCleanup(t *testing.T) {
 	cfg := testConfig(t, io.Discard)
 	hurry, cancel := context.WithCancel(t.Context())

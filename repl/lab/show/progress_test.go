@@ -226,7 +226,7 @@ func TestProgressOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lessons.json", func(path string) error {
 		p := &progress{path: path, Lessons: make(map[int]lessonProgress)}
 		if err := p.update(1, func(l *lessonProgress) { l.Done = true }); err != nil {
-			return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path in the error, but err names a temporary file
+			return fmt.Errorf("%s: %w", path, err) // TestWriter expects the path in the error, but err omits it
 		}
 		return nil
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)

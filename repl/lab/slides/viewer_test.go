@@ -15,7 +15,7 @@ import (
 
 var headingButton = regexp.MustCompile(`<button value="(\d+)">([^<]*)</button>`)
 
-// Each button in the table of contents must skip to the first slide under its heading, and wait there.
+// Each heading's button in the table of contents must skip to the first slide under that heading, and wait there.
 func TestSkipToEachHeading(t *testing.T) {
 	for _, l := range session.Lessons() {
 		synctest.Test(t, func(t *testing.T) {
