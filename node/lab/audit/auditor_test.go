@@ -167,7 +167,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 	})
 }
 
-// A verdict must wait until the replicas converge and every gate is running, unless a fault is active.
+// Unless a fault is active, a verdict must wait up to convergenceTimeout for the replicas to converge and every gate to run.
 func TestVerdictWaitsForAgreement(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
 		s.network.SetDelay(150 * time.Millisecond) // so that the verdict polls less often

@@ -150,7 +150,7 @@ func TestLimitOfStall(t *testing.T) {
 	})
 }
 
-// Read must report every kind of damage, and still return the intact records.
+// Read must report damage to a segment's header or records, and still return the intact records.
 func TestDamagedSegments(t *testing.T) {
 	segment := func(host lot.Host, more ...Record) string {
 		l, err := NewLog(newDir(t), host, "crdt")

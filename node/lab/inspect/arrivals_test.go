@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// Consecutive changes from one node must be stored as a single run, even if another node's changes arrive in between. A
-// change must remain findable until newer runs overwrite it in the ring buffer.
+// Consecutive changes from one node that arrive in the same way must share a run, even if another node's changes arrive
+// in between. A change must remain findable until newer runs overwrite it in the ring buffer.
 func TestArrivalsKeepLatest(t *testing.T) {
 	var a arrivals
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 2}}

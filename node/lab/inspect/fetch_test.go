@@ -82,7 +82,8 @@ func (h inMemory) RoundTrip(req *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// No matter how a peer misbehaves, fetchReplica must fail within a bounded time and leave the local replica unchanged.
+// If a peer sends malformed data, floods, stalls or fails, fetchReplica must return an error in bounded time and leave
+// the local replica unchanged.
 func TestLookWithWrongAnswers(t *testing.T) {
 	other := crdt.New(crdt.NewReplica("larry", 2), crdt.DefaultLog)
 	version := &wire.PullChunk{Version: crdt.EncodeVersion(other.Version())}

@@ -12,7 +12,8 @@ import (
 	"parking/node/lab/internal/shape"
 )
 
-// Parsing a fault's description must yield the affected links and a command that reproduces the fault.
+// Parsing a fault's description must yield the affected links and a command with the same effect. Dead nodes are
+// omitted, unless the fault has --keep.
 func TestFaultsAreParsed(t *testing.T) {
 	const aroundGary, halves = "gary<>harry gary<>larry gary<>moe", "gary<>harry gary<>moe harry<>larry larry<>moe"
 	for _, c := range []struct{ text, command, links, effect string }{
@@ -71,7 +72,7 @@ func TestListedVehicles(t *testing.T) {
 	}
 }
 
-// A story must insert "set ack" only when a command's ack level differs from the previous one on the same node.
+// A story must insert "set ack" only when the ack level changes. Each node has its own level.
 func TestConfirmations(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)

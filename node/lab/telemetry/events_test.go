@@ -208,8 +208,8 @@ func TestEachLibraryMetricIsExported(t *testing.T) {
 	}
 }
 
-// Each field of Gauges except Known must change its own series, and no others. Until the node has joined, parking_ready
-// must be the only gauge.
+// Each field of Gauges except Known must change only the expected series. Until the node has joined, parking_ready must
+// be the only gauge.
 func TestEachGaugeIsExported(t *testing.T) {
 	var now node.Gauges
 	registry := prometheus.NewRegistry()

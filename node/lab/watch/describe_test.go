@@ -85,7 +85,7 @@ func (n *testNode) emit(what any) {
 	}
 }
 
-// Converting an Applied event must preserve every field of its changes.
+// Converting an Applied event must preserve the fields that the live page needs, for local and remote changes alike.
 func TestStepsBecomeEvents(t *testing.T) {
 	n := newTestNode("larry")
 	gary := lot.Host{Node: "gary", Incarnation: 0xabcd1234 << 32}

@@ -73,8 +73,8 @@ func TestBusyGroup(t *testing.T) {
 	})
 }
 
-// A command that fails with lot.Unreachable or lot.Unknown must be shown as a refusal. Other failures must not, because
-// the ledger already emits a Refusal for them.
+// An entry or exit that fails with lot.Unreachable or lot.Unknown must be shown as a refusal. Other failures must not,
+// because the ledger already emits a Refusal for them.
 func TestCommandsWithoutAnswer(t *testing.T) {
 	for _, test := range []struct {
 		code    lot.Code

@@ -144,7 +144,7 @@ func TestPastCompletesEvents(t *testing.T) {
 	}
 }
 
-// A broken node may send impossible records. The replay must still produce valid events, in time order.
+// A broken node may send impossible records. The replayed events must still be in time order, and never mention gate 0.
 func TestPastOfMalformedHistories(t *testing.T) {
 	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 1}, {Node: "gary", Incarnation: 2}, {Node: "moe"}}
@@ -192,8 +192,9 @@ func TestPastOfRestart(t *testing.T) {
 	}
 }
 
-// A reader must get the events replayed from histories, and then the live ones, all in time order. An event that is in
-// both must appear only once. When the first live snapshot is evicted, the replayed events must be dropped too.
+// A reader must get the events replayed from histories, and then the live ones, all in time order. A live event that
+// predates the first live snapshot must be sorted into the replay, and appear only once. When that snapshot is evicted,
+// the replay must be dropped too.
 func TestReadersOfPast(t *testing.T) {
 	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))

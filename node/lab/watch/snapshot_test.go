@@ -166,8 +166,8 @@ func TestBatchIsLimited(t *testing.T) {
 	}
 }
 
-// A batch must list at most maxListed events of each kind. If it drops commands, it must be marked incomplete, so that
-// a snapshot follows. Excess refusals aren't dropped, but counted in one extra event.
+// A batch must list at most maxListed commands. If it drops any, it must be marked incomplete, so that a snapshot
+// follows. Refusals beyond maxListed must instead be counted in one extra event.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())

@@ -97,7 +97,7 @@ func kindsOf(events []*Event) (all []string) {
 	return all
 }
 
-// An unwatched node must have no listeners on its bus, so that the live page costs it nothing.
+// A tracer must not listen to the bus while nobody watches, so that the live page costs the node nothing.
 func TestNobodyFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestNode("larry")

@@ -20,7 +20,8 @@ import (
 
 var vehicles = flag.Int("vehicles", 100_000, "number of vehicles in the lot of TestKilledJoiner")
 
-// A joining node that is killed at any point during a large state transfer must hold every vehicle after a restart.
+// A node killed while joining a large lot must hold every vehicle after a restart. The test spreads ten kills across
+// the join.
 func TestKilledJoiner(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()

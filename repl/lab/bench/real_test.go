@@ -374,7 +374,7 @@ func awaitEntries(t *testing.T, e discover.LiveNode, vehicles int) {
 	}
 }
 
-// Benchmarking an existing cluster must leave its lot unchanged, even if the run is interrupted.
+// Benchmarking an existing cluster must leave the same vehicles in its lot, even if the run is interrupted.
 func TestMeasureRunningCluster(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()

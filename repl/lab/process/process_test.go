@@ -158,7 +158,7 @@ func TestLongTemporaryDirectory(t *testing.T) {
 	}
 }
 
-// No matter how a node exits or hangs, the group must report what happened and not block for ever.
+// The group must report a node that exits early, never becomes ready or ignores SIGTERM, and must not block for ever.
 func TestEndsOfNodes(t *testing.T) {
 	g := open(t, "")
 	start := func(name, how string) *Node {
