@@ -12,7 +12,7 @@ func TestOrderOfHostsAndClaims(t *testing.T) {
 	var claims []Claim // in ascending order
 	for _, epoch := range []uint64{0, 2, 10, 1 << 63} {
 		for i, h := range hosts {
-			claims = append(claims, Claim{Host: h, Epoch: epoch, Reason: string(rune('z' - i))}) // Compare must ignore Reason
+			claims = append(claims, Claim{Host: h, Epoch: epoch, Reason: string(rune('z' - i))}) // Reason must not outrank Host
 		}
 	}
 	for i, a := range hosts {

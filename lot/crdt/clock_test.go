@@ -34,8 +34,8 @@ func TestClocksNeverOverrideCausality(t *testing.T) {
 	}
 }
 
-// Causality alone must decide which values survive. Whatever their timestamps, superseded values must stay removed and
-// concurrent ones must be kept.
+// Causality alone must decide which values survive. Whatever the timestamps, superseded values must stay removed, and
+// an entry must survive a concurrent exit.
 func TestStampsOnlyRankConcurrentValues(t *testing.T) {
 	a := doc(curly)
 	enter, set := a.Enter(t0, "ABC", 1), a.Set(t0, "spaces", []byte("1"))

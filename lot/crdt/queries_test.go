@@ -12,8 +12,8 @@ import (
 	"parking/lot"
 )
 
-// After random mutations and partial replication, every query must agree with a linear scan of the mutations that its
-// document has seen.
+// After random mutations and partial replication, queries for mutations and vehicles must agree with a linear scan of
+// what the document has seen.
 func TestQueriesMatchPlainSearch(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 1))

@@ -206,7 +206,8 @@ func TestVoterWithDiskIsReplacedLate(t *testing.T) {
 	})
 }
 
-// A process whose disk holds another group's data must stop with ErrOtherGroup, without disturbing the running group.
+// If users have written both to the running group and to the one on a process's disk, the process must stop with
+// ErrOtherGroup, without disturbing the running group.
 func TestDiskOfOtherGroup(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)

@@ -79,7 +79,7 @@ func TestMemberFallsBehindAgain(t *testing.T) {
 	})
 }
 
-// A new process must not count as joined until it has applied every write that the group has acknowledged.
+// A new process must not count as joined until it holds the same vehicles as the group.
 func TestJoinedProcessHasLog(t *testing.T) {
 	play(t, 20, func(w *world) {
 		w.network = randomNetwork(w.rng)

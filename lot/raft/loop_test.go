@@ -124,8 +124,8 @@ func TestRequestsWhileLoopCloses(t *testing.T) {
 			t.Fatalf("a member alone answers %v", err)
 		}
 		// Force l.mu into starvation mode, in which waiters get it in FIFO order: hold it until they have been queued
-		// for over a millisecond, then release it and grab it straight back. Half the callers then get the mutex before
-		// the loop closes, and the rest after.
+		// for over a millisecond, then release it and grab it straight back. The loop should then close between two of
+		// the callers.
 		l.mu.Lock()
 		began, requests := time.Now(), make([]request, 64)
 		var waiting atomic.Int32
@@ -157,8 +157,8 @@ func TestRequestsWhileLoopCloses(t *testing.T) {
 	}
 }
 
-// Concurrent calls to Read may share one request to the leader, but a call that begins after the request was sent must
-// make its own, or it could return stale data.
+// Concurrent calls to Read may share one answer, but a call must not join a read that is already in progress, or it
+// could return stale data.
 func TestLateReadIsNotShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isCut atomic.Bool

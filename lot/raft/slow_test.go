@@ -92,8 +92,8 @@ func TestSlowDisks(t *testing.T) {
 	})
 }
 
-// If a voter's disk hangs, a write submitted to that voter must promptly fail with ErrUnknown. The other voters must
-// stay available.
+// If a voter's disk hangs, a write submitted to that voter must time out with ErrUnknown. Another voter must still
+// accept writes.
 func TestHangingDisk(t *testing.T) {
 	playWithDisks(t, 6, func(w *world) {
 		w.startGroup(3)

@@ -89,7 +89,7 @@ func TestLargerSideGoesOn(t *testing.T) {
 	})
 }
 
-// open mimics the bootstrap of a new lot. Whenever p leads a group that hasn't applied any command yet, p submits
+// open mimics the bootstrap of a new lot. Whenever p leads a group that hasn't applied any batch yet, p submits
 // "!open", which doesn't count as a user's change.
 func (w *world) open(p *proc) {
 	if p.leader == p.id && p.milestones.isEstablished && !p.milestones.hasAppliedBatch {
@@ -98,8 +98,8 @@ func (w *world) open(p *proc) {
 	w.after(10*time.Millisecond, func() { w.open(p) })
 }
 
-// Slow discovery can produce two groups without any network fault. If no user has written to the younger one, it must
-// dissolve and its processes must join the older one.
+// Slow discovery can produce two groups without any network fault. If no user has written to either, all processes must
+// still end up in one working group.
 func TestYoungerGroupDissolves(t *testing.T) {
 	play(t, 100, func(w *world) {
 		w.slow = 3 * time.Second

@@ -84,7 +84,7 @@ func TestDescriptionOfEndedMember(t *testing.T) {
 	}
 }
 
-// Every field of a frame must survive encoding, whether the frame is batched with others or split into parts.
+// A frame's To, Group and HasServed must survive encoding, whether it is batched with others or split into parts.
 func TestEachFieldOfFrame(t *testing.T) {
 	for _, hasServed := range []bool{false, true} {
 		f := frameOf(t, raftpb.MsgSnap, 3*snapshotPartSize)
@@ -120,7 +120,7 @@ func TestKeeperHasOldestLot(t *testing.T) {
 	}
 }
 
-// The live page's view of the group must carry the fields of raft.Status, with IDs translated to node names.
+// The live page's view of the group must carry the term, votes and roles from raft.Status, with IDs translated to node names.
 func TestEachFieldOfGroup(t *testing.T) {
 	l := &Ledger{transport: newTransport(Config{})}
 	for id, name := range []string{"curly", "gary", "harry", "larry", "moe"} {

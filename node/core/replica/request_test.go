@@ -77,7 +77,7 @@ func randomRequest(random *rand.Rand) (r lot.Request) {
 }
 
 // Record and Apply must handle random requests exactly as the model does. With Apply, both replicas execute every
-// request and must return the same results and stay identical. To reproduce a failure, pass its seed to -sim.seed.
+// request and must stay identical. To reproduce a failure, pass its seed to -sim.seed.
 func TestRequestsEqualModel(t *testing.T) {
 	for _, isLogged := range []bool{false, true} {
 		seed := testkit.SeedFrom(t, *simSeed)

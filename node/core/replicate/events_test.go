@@ -72,8 +72,8 @@ func (l *eventLog) listen(node string, bus *event.Bus) {
 	bus.Applied.Attach(func(e event.Applied) { l.add("%s applied %d by %v", node, len(e.Changes), e.Way) })
 }
 
-// A replicator must publish one event for each delta that it merges or rejects, whether it arrives by gossip, push or
-// pull. A Merged event must count the new, known and forged changes.
+// A replicator must report each delta that it merges, whether it arrives by gossip, push or pull, and each push that it
+// rejects. A Merged event must count the new, known and forged changes.
 func TestDeltasAreAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var events eventLog

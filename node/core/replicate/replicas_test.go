@@ -74,7 +74,7 @@ func TestReplicasBecomeEqual(t *testing.T) {
 	}
 }
 
-// HandOver must succeed only once a remaining node has all of the leaving node's changes. It must fail if every message
+// HandOver must not succeed until a remaining node has all of the leaving node's changes. It must fail if every message
 // is lost, and fail promptly if no other node remains.
 func TestHandOver(t *testing.T) {
 	inMesh(t, 4, func(cfg *Config) { cfg.Interval = time.Hour }, func(t *testing.T, m *mesh) {

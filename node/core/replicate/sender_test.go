@@ -18,7 +18,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Mutations made while a push is in flight must be coalesced into the next one. A slow peer must not delay a fast one.
+// Mutations made while a push is in flight must be coalesced into the next one, whether the peer is slow or fast.
 func TestSendersGatherMutations(t *testing.T) {
 	withPeers(t, 2, func(d *testReplicator) {
 		d.peers.all["peer-01"].set(100*time.Millisecond, nil)
@@ -102,9 +102,9 @@ func (g *gapFinder) handle(m *wire.PushRequest) error {
 	return nil
 }
 
-// Despite lost pushes, lost acknowledgements and overflowing backlogs, a peer must never be pushed a mutation until it
-// has received the earlier ones or been told to pull them. It must end up with everything. To reproduce a run, set
-// PARKING_TEST_SEED to the printed seed.
+// Despite lost pushes, lost acknowledgements and very large writes, a peer must never be pushed a mutation until it has
+// received the earlier ones or been told to pull them. In the end, that must cover every mutation. To reproduce a run,
+// set PARKING_TEST_SEED to the printed seed.
 func TestPushesLeaveNoGap(t *testing.T) {
 	seed := testkit.Seed(t)
 	withPeers(t, 2, func(d *testReplicator) {
@@ -312,8 +312,8 @@ func TestSendersPauseAfterAFailure(t *testing.T) {
 	})
 }
 
-// At most maxPulls pulls may run at once, and further requests must queue rather than be dropped. Queued requests for
-// the same peer must coalesce into one pull, which fetches everything if any of them asked for that.
+// At most maxPulls on-demand pulls may run at once, and further requests must queue rather than be dropped. Queued
+// requests for the same peer must coalesce into one pull, which fetches everything if any of them asked for that.
 func TestPullsWaitForEachOther(t *testing.T) {
 	withPeers(t, 12, func(d *testReplicator) {
 		var mu sync.Mutex
