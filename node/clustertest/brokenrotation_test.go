@@ -92,7 +92,8 @@ func TestRotatingNodeCrashes(t *testing.T) {
 	}
 }
 
-// A node that misses a rotation step must catch up by itself, and no node may be reported as failed meanwhile.
+// A node that misses a rotation's "use" or "drop" step must catch up by itself, and no node may be reported as failed
+// meanwhile.
 func TestNodeMissesRotationStep(t *testing.T) {
 	for _, missed := range []string{"use", "drop"} {
 		t.Run(missed, func(t *testing.T) {

@@ -114,7 +114,8 @@ func TestReplicasConverge(t *testing.T) {
 	}
 }
 
-// Anti-entropy must work both ways: a node that never initiates a pull must still catch up when a peer pulls from it.
+// Anti-entropy must work both ways: a node that makes no periodic pulls must pull back when a peer's pull shows that it
+// is behind.
 func TestNodeThatNeverPulls(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
@@ -129,7 +130,7 @@ func TestNodeThatNeverPulls(t *testing.T) {
 	})
 }
 
-// A node that notices a gap in the gossip must pull the missing change right away.
+// A node that notices a gap in the gossip must pull the missing change without waiting for anti-entropy.
 func TestGapIsFilled(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var lossy *faultyGossip

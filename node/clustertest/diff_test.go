@@ -138,7 +138,7 @@ func TestDiffCausesNoPull(t *testing.T) {
 	})
 }
 
-// When the logs have been trimmed too far to show every difference, "diff" must fall back to comparing full states.
+// When a delta would be much larger than the full state, "diff" must fall back to comparing full states.
 func TestDiffOfWholeStates(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
@@ -148,7 +148,7 @@ func TestDiffOfWholeStates(t *testing.T) {
 		l.isolate(larry)
 		larry.track(t, true, "LARRYS EXIT")
 		gary.track(t, true, "GARYS EXIT")
-		for range 700 { // far more changes than the logs can hold
+		for range 700 { // too many changes for a delta; see crdt.Document.Since
 			larry.track(t, false, "BUSY")
 			larry.track(t, true, "BUSY")
 		}

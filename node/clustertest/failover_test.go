@@ -64,7 +64,7 @@ func TestTwoOfFiveCrash(t *testing.T) {
 	})
 }
 
-// Failover must complete even if a node that is taking over gates crashes at a random point in the process.
+// Failover must complete even if a node that takes over gates crashes too, up to 30 ms after their owner.
 func TestSuccessorCrashes(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry", "barry")

@@ -39,7 +39,7 @@ func TestFaultsEndAtARestart(t *testing.T) {
 	}
 }
 
-// A fault injected just after a restart must stay in force, even on nodes that only then learn of the restart.
+// A fault injected just after a restart must stay in force. A node that learns of the restart late could wrongly clear it.
 func TestFaultsAfterARestartStay(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")

@@ -25,7 +25,8 @@ func gateIDs(from, to int) (out []lot.GateID) {
 	return out
 }
 
-// Every gate must be usable from every node, and give the right code and message for each kind of refusal.
+// Every gate must be usable from every node. Absent or present vehicles, a full lot and unknown gates must be refused
+// with the right code and message.
 func TestGateCallsFromAnyNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -268,7 +269,7 @@ func TestMoveOnSlowNetwork(t *testing.T) {
 	})
 }
 
-// A gate's new owner must have all of the old owner's entries before it admits a vehicle, even if all gossip is lost.
+// After a move, a gate's new owner must have the old owner's entries before it admits a vehicle, even if all gossip is lost.
 func TestNewOwnerHasAllAdmissions(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)

@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// Gates that failed over during a partition must stay with their new owners after the heal. The old owner must not take
-// a gate back, even if it sees the new owner alive before it learns of the takeover.
+// Gates that failed over during a partition must stay with their new owners after the heal. The old owner may learn of
+// the takeover while it still lists the new owner as failed, and must not take the gate back.
 func TestGatesStayAfterHeal(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.cluster("larry", "gary", "harry")
@@ -29,7 +29,7 @@ func TestGatesStayAfterHeal(t *testing.T) {
 }
 
 // An isolated node declares the others dead, and may still be gossiping those reports when the cut heals. The others
-// never lost contact, so they must ignore the reports and not take over each other's gates.
+// never lost contact, so the reports must not make them take over each other's gates.
 func TestHealSpreadsNoRumourOfDeath(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Gossip = 70 * time.Millisecond } // slow, so the reports are still queued at the heal

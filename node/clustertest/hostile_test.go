@@ -143,7 +143,7 @@ func TestForgedDotBeforeFullState(t *testing.T) {
 		l.leave("mallory")
 		l.cut([]string{"larry"}, []string{"gary"})
 		time.Sleep(3 * time.Second)
-		for i := range 1500 { // overflow the log, so that larry needs a full state
+		for i := range 1500 { // too many changes for a delta, so larry gets a full state
 			if _, err := gary.TrackEntry(t.Context(), plate(i), 1); err != nil {
 				t.Fatal(err)
 			}

@@ -200,8 +200,8 @@ func (s *sim) checkBusy() {
 	}
 }
 
-// After every step, replicas with equal version vectors must have equal digests. If steps run one at a time, the faults
-// in force must also match faultModel.
+// After every step, a replica with the same version vector as the first must have the same digest. If steps run one at
+// a time, the faults in force must also match faultModel.
 func (s *sim) checkStep() {
 	nodes := s.running()
 	digest, seen := nodes[0].DigestAndVersion()
@@ -220,8 +220,9 @@ func (s *sim) checkStep() {
 	}
 }
 
-// A healed cluster must converge on one membership and one lot, with each gate running on exactly one node, and stay
-// that way. Concurrent steps can leave nodes with different faults, so checkRecovery then heals each node separately.
+// A healed cluster must converge on one membership and stay that way. Unless the lot may be lost, it must also agree on
+// the lot and run each gate on exactly one node. Concurrent steps can leave nodes with different faults, so
+// checkRecovery then heals each node separately.
 func (s *sim) checkRecovery() {
 	since := time.Now()
 	limit := recoveryTimeout + stableFor
@@ -325,7 +326,8 @@ func (s *sim) checkPhase() {
 	s.checkVerdict(pick(s.rand, nodes...))
 }
 
-// Under Raft, every node must accept writes again, and the history must be linearizable.
+// Under Raft, every node must accept writes again unless the lot may be lost. The history must be linearizable unless a
+// second lot was opened.
 func (s *sim) checkRaft() (violations []string) {
 	for _, n := range s.running() {
 		write := func() bool {

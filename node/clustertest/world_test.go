@@ -121,7 +121,7 @@ func drawWorld(seed uint64) world {
 	} {
 		isEnabled := oneIn(r, 2)
 		isOption := k == keeps || k == logLosses
-		if isOption && !isEnabled { // a second chance, since an option has no effect unless two other kinds are enabled
+		if isOption && !isEnabled { // a second chance, since an option has no effect on its own
 			isEnabled = oneIn(r, 2)
 		}
 		if k == cuts && w.idlesLong {
