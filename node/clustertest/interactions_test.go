@@ -78,7 +78,7 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 	}
 }
 
-// A node must be able to join over any link that is fast enough for existing members.
+// A node must be able to join over a link that is slow, but still fast enough for existing members.
 func TestJoinUnderKeptDelay(t *testing.T) {
 	for profile, delay := range map[member.Profile]time.Duration{node.Laptop: maxDelay, node.LAN: 950 * time.Millisecond} {
 		t.Run(string(profile), labTest(func(t *testing.T, l *lab) {

@@ -18,7 +18,8 @@ func (l *lab) partitionKept(at *testNode, side ...string) {
 	}
 }
 
-// A sortedDirectory waits until two neighbours are listed, then returns them sorted by name, like the real runtime directory.
+// A sortedDirectory waits up to a second for two neighbours, then returns them sorted by name, like the real runtime
+// directory.
 type sortedDirectory struct{ directory }
 
 func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
@@ -30,8 +31,8 @@ func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
 	return all, err
 }
 
-// A kept partition must hold when ann and ben, on opposite sides, restart from disk together. They find each other
-// before they find cay, the only node that still remembers the partition.
+// A kept partition must hold when ann and ben, on opposite sides, restart from disk together. Each sees the other
+// listed ahead of cay, the only node that still remembers the partition.
 func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -90,8 +91,8 @@ func TestKeptPartitionAndJoinAcrossIt(t *testing.T) {
 	}
 }
 
-// If ben never hears that it has been isolated, ann must enforce the cut alone, blocking packets, RPCs, pushes and
-// member list exchanges.
+// If ben misses the news that it has been isolated, ann must enforce the cut alone until a retry informs ben. No entry
+// may cross in a packet, RPC, push or member list exchange.
 func TestOtherEndEnforcesMissedCut(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), labTest(func(t *testing.T, l *lab) {

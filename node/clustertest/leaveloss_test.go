@@ -201,8 +201,8 @@ func TestLeaveAfterPartialHeal(t *testing.T) {
 	}
 }
 
-// If a leaving node's streams are blocked, its handover fails, but the others still hear of the leave over UDP. The
-// node must then gossip its last vehicle, or the verdict would assume that it had recorded nothing.
+// If a leaving node's streams are blocked, its handover fails, but the others still hear of the leave over UDP. The node must
+// then gossip its earliest changes (here, its only vehicle), or the verdict would assume that it had recorded nothing.
 func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	network := &withoutStreams{}
 	change := func(c *node.Config) {

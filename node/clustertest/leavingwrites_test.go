@@ -118,8 +118,8 @@ func writeUntilStopped(ctx context.Context, n *testNode, kind writeKind) (result
 	}
 }
 
-// wantResultsTrue fails the test unless survivor has every confirmed write and no refused one. The first write must
-// have succeeded, and the last must have been refused.
+// wantResultsTrue fails the test unless survivor has every confirmed write and no refused one, ignoring overwritten
+// settings. The first write must have succeeded, and the last must have been refused.
 func wantResultsTrue(t *testing.T, survivor *testNode, kind writeKind, results []error) {
 	t.Helper()
 	if results[0] != nil {

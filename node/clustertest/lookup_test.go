@@ -119,8 +119,8 @@ func (d *dialCounter) check(t *testing.T, silent []string) {
 	}
 }
 
-// Nodes must wait for a DNS name to resolve and then find each other through it. Each kind of lookup failure must be
-// reported once, and must not disturb a running cluster.
+// Nodes must wait for a DNS name to resolve and then find each other through it. A missing name and a later timeout
+// must each be reported once, and the timeout must not disturb the cluster.
 func TestJoinByName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		b := &fakeDNS{err: errNoName}

@@ -45,7 +45,7 @@ func (l *lab) atLaptop(number int, name string, via int, change ...func(*node.Co
 
 // If a second harry starts while the first is unreachable, the cluster must keep the vehicles recorded by either, and
 // the harry that loses the name must tell its user. The random seed picks the kind and length of the outage, and
-// whether moe is cut off too.
+// whether there is a fourth node, moe.
 func TestLostNameLosesNoVehicle(t *testing.T) {
 	needsLongWithoutRace(t, "has many handshakes")
 	inLabs(t, 25, func(t *testing.T, l *lab) {

@@ -20,7 +20,7 @@ func TestStartDuringRotation(t *testing.T) {
 	for _, tt := range []struct {
 		what string
 		with string // the starting nodes' cookie; empty for the old one
-		use  bool   // whether the rotation succeeds
+		use  bool   // whether the members end up with the new cookie
 	}{
 		{"with the new cookie", "next", true},
 		{"with the old one, and the rotation is rolled back", "", false},

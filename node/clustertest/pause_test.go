@@ -71,8 +71,8 @@ func wantRefusal(t *testing.T, err error, code lot.Code, text string) {
 	}
 }
 
-// A paused node must be marked as failed and lose its gates. Any node must be able to resume it, not just the one that
-// paused it.
+// A paused node must be marked as failed and lose its gates. A node other than the one that paused it must be able to
+// resume it.
 func TestPauseAndResume(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

@@ -147,8 +147,8 @@ func TestWrongClockKeepsCausality(t *testing.T) {
 	}
 }
 
-// Replicas must converge when gossip is reordered, with no periodic pull to repair them. A causal context that kept
-// only each node's highest sequence number would discard a late delta as already seen.
+// Replicas must converge when gossip is reordered and duplicated. A causal context that kept only each node's highest
+// sequence number would discard a late delta as already seen. Gossip still triggers pulls, despite the long interval.
 func TestDeltasOutOfOrder(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(0, 0.3, 500*time.Millisecond)

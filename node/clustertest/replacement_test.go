@@ -166,8 +166,8 @@ func TestSilentNodeRegainsName(t *testing.T) {
 	})
 }
 
-// A node that returns after SWIM has declared it dead may find its name taken. It must report why it can't rejoin,
-// without disturbing the cluster.
+// A node that returns after SWIM has declared it dead may find its name taken. It must exit or report why it can't
+// rejoin, without disturbing the cluster.
 func TestNameLostToAnotherNode(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		configurePods(l)
@@ -236,8 +236,8 @@ func TestSlowNodeKeepsName(t *testing.T) {
 	})
 }
 
-// When many pods vanish together and restart at new addresses before SWIM notices, they must all become members and
-// stay members.
+// When many pods vanish together and restart at new addresses before SWIM notices, they must all become members, and
+// none may exit when SWIM catches up.
 func TestManyPodsRestartElsewhere(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		many := 12

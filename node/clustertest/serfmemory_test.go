@@ -8,7 +8,8 @@ import (
 	"parking/node"
 )
 
-// Serf forgets failed members after an hour. After a longer partition, the sides must still find each other through --join.
+// Serf forgets failed members after an hour. After a longer partition, the sides must still find each other, through
+// --join or by redialling.
 func TestPartitionOutlastsSerfMemory(t *testing.T) {
 	skipUnderRace(t, "an hour of four nodes")
 	inLab(t, func(t *testing.T, l *lab) {

@@ -112,8 +112,8 @@ func TestHangingSyncOfDocument(t *testing.T) {
 	})
 }
 
-// Writes and shutdown must meet their deadlines no matter which fsync hangs, even one for a new journal segment or a
-// snapshot. With the CRDT ledger, every acknowledged entry must also survive kill -9.
+// Writes and shutdown must meet their deadlines whichever of the next four fsyncs hangs, even one for a new journal
+// segment or a snapshot. With the CRDT ledger, every acknowledged entry must also survive kill -9.
 func TestTimeLimitsWhileSyncHangs(t *testing.T) {
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		for skipped := range int32(4) {

@@ -9,9 +9,9 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// If the network is partitioned at startup, each side bootstraps its own Raft group. As long as no user has changed the
-// younger group's lot, that group must dissolve after the heal and its nodes must join the older one. The verdict must
-// then pass.
+// If the network is partitioned at startup, each side bootstraps its own Raft group. The younger one dissolves after
+// the heal, provided that no user has changed its lot. All five nodes must end up as voters in one group, and the
+// verdict must pass.
 func TestUnusedLotDissolves(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }

@@ -90,7 +90,7 @@ func TestPagesShowBothSidesOfPartition(t *testing.T) {
 			page.await(t, "lost message on the page of "+server, func(e *watch.Event) bool { return e.Kind == watch.KindLost && e.Node == "larry" && e.To == "gary" })
 			page.close()
 		}
-		time.Sleep(time.Minute) // let the nodes close the pages' streams, or the lab reports a leak
+		time.Sleep(time.Minute) // let the idle hubs close their streams
 	})
 }
 
@@ -129,7 +129,7 @@ func TestLatePageShowsPast(t *testing.T) {
 				page.await(t, "new change", func(e *watch.Event) bool { return isChange(e) && e.Made[0].Plate == "C" })
 				page.close()
 				page.checkPast(t)
-				time.Sleep(time.Minute) // let the nodes close the page's streams, or the lab reports a leak
+				time.Sleep(time.Minute) // let the idle hub close its streams
 			})
 		})
 	}
