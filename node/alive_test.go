@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// The liveness check must probe every part of the node, and its error must name the part that is stuck. Concurrent
-// callers share one check, but each must return when its own context expires.
+// If a part of the node is stuck, the liveness check's error must name it. Concurrent callers share one check, but each
+// must return when its own context expires.
 func TestAliveNamesStuckPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var check livenessCheck

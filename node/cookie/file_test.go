@@ -171,8 +171,8 @@ func TestLoadFileOfAnotherUser(t *testing.T) {
 	}
 }
 
-// If the cookie file is invalid, Load's error must suggest removing it. Errors from Read and Replace must not, because
-// only Load would create a new file.
+// If the cookie file is empty or too long, Load's error must suggest removing it. Errors from Read and Replace must
+// not, because only Load would create a new file.
 func TestAdviceToRemoveFile(t *testing.T) {
 	for _, text := range []string{"", strings.Repeat("x", MaxLen+1)} {
 		path := filepath.Join(t.TempDir(), "cookie")

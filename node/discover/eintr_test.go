@@ -9,8 +9,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// On CIFS and FUSE, any system call may fail with EINTR and must be retried. The injected fault ("1+2") interrupts
-// every other call.
+// On CIFS and FUSE, any system call may fail with EINTR. The injected fault ("1+2") interrupts every other faccessat
+// and flock, and those must be retried.
 func TestInterruptedCalls(t *testing.T) {
 	larry := id("larry")
 	lock := filepath.Base(pathsOf("", larry.fileStem()).lock)

@@ -309,7 +309,8 @@ func TestListLeavesForeignFilesAlone(t *testing.T) {
 	}
 }
 
-// If a node finds malformed files or symlinks where its own files belong, it must replace them without following the links.
+// A node must replace a malformed entry or lock file. If its port file or temporary file is a symlink, it must replace
+// the link without following it.
 func TestClaimReplacesMalformedFiles(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	p := pathsOf(dir, id("larry").fileStem())

@@ -10,8 +10,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// On CIFS and FUSE, any system call may fail with EINTR and must be retried. The injected fault ("1+2") interrupts
-// every other call.
+// On CIFS and FUSE, any system call may fail with EINTR. The calls listed here must be retried. The injected fault
+// ("1+2") interrupts every other one.
 func TestInterruptedCalls(t *testing.T) {
 	fault := fulldisk.Fault{
 		Calls: []string{"openat", "flock", "mmap", "pwrite64", "fsync", "fdatasync", "faccessat"},

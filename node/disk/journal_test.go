@@ -132,7 +132,7 @@ func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Me
 	return next, nextWanted
 }
 
-// After a failed sync, every operation must fail, even though another sync would succeed.
+// After a failed sync, Sync, Append and Close must all fail, even though another sync would succeed.
 func TestFailedSyncIsFinal(t *testing.T) {
 	fs := new(Memory)
 	j, _ := mustOpen(t, fs)

@@ -131,8 +131,8 @@ func TestResultOfEachNode(t *testing.T) {
 	})
 }
 
-// Given no cookie, RotateCookie generates a random one. That cookie would be lost if no node could save it, so the
-// rotation must then fail before changing anything.
+// Given no cookie, RotateCookie generates a random one, which is lost unless some node saves it. If every store fails
+// Check, the rotation must fail without changing anything. If they fail only in Keep, the result must say so.
 func TestRandomCookieNeedsStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry")
@@ -212,7 +212,7 @@ func TestEachResultOfAcceptCookie(t *testing.T) {
 	})
 }
 
-// If a node fails to stage the cookie, the error must say which node and why.
+// If another node fails to stage the cookie, the error must say which node and why.
 func TestEachRefusalOfRotation(t *testing.T) {
 	code := func(c connect.Code) error { // builds an error as received from another node
 		return connect.NewWireError(c, errors.New("reason"))

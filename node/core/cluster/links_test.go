@@ -15,8 +15,8 @@ import (
 	"parking/node/member"
 )
 
-// Every live member must have a link. The link must be closed each time the member fails, leaves, restarts or changes
-// address. After a leave, in-flight calls must get time to finish.
+// Every live member must have a link, which must follow a change of address and be closed each time the member fails,
+// leaves or restarts. After a leave, in-flight calls must get time to finish.
 func TestLinksFollowMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.start("gary", 2, 2)
@@ -168,7 +168,7 @@ func TestConflict(t *testing.T) {
 			gary := l.start("gary", 2, 2)
 			gary.conflict = message
 			l.sees("gary.2 alive")
-			l.sleep(time.Second) // long enough for several refusals; only the first is reported
+			l.sleep(time.Second) // let gary's refusal arrive
 			select {
 			case err := <-l.Conflict():
 				if !strings.Contains(err.Error(), want) {

@@ -128,8 +128,7 @@ func TestHandshake(t *testing.T) {
 	}
 }
 
-// A client that the server rejects must get ErrRejected, even though it doesn't learn that its certificate was refused
-// until its first read.
+// A client that the server rejects must get ErrRejected, even if it doesn't learn of the rejection until its first read.
 func TestRefusalByAcceptor(t *testing.T) {
 	careless := func(c *Certificate) *tls.Config {
 		config := c.Client("", "p")

@@ -11,8 +11,7 @@ import (
 )
 
 // If a node starts alone and then meets a member that may hold the lot's data, it must not be ready until it has pulled
-// from that member. It needn't wait for a member that started by joining it. Like version 0.3.0, these nodes don't
-// serve the census RPC (Count).
+// from that member. It needn't wait for a member that started by joining it.
 func TestLoneNodeAwaitsLot(t *testing.T) {
 	for _, isFounder := range []bool{true, false} {
 		inLab(t, func(l *lab) {

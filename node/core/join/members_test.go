@@ -28,7 +28,8 @@ func (l *lab) mark(who *node, status member.Status) {
 	l.sleep(time.Millisecond)
 }
 
-// A live member that is wrongly listed as failed or leaving must soon count as alive again, however often that happens.
+// A live member that is wrongly listed as failed must soon count as alive again, however often that happens. If it is
+// wrongly listed as leaving, RefuteLeave must be called after leaveTimeout.
 func TestLiveMembersReturn(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -240,7 +241,7 @@ func TestMemberWithOtherCookie(t *testing.T) {
 }
 
 // If a failed member responds but refuses this node, the user must be told. If the refusal is due to a cookie rotation,
-// the node must instead stay quiet and reconnect once the rotation is over.
+// the node must reconnect once the rotation is over.
 func TestFailedMemberRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, rotating string

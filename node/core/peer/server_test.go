@@ -153,7 +153,8 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// The server must close a Lane after a malformed message or a handler error, but report only malformed messages as refusals.
+// The server must not acknowledge a malformed message, and must close the Lane after a handler error. It must report
+// only malformed messages as refusals.
 func TestLanesWithFaults(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		pushed := 0
@@ -279,8 +280,8 @@ func TestServerRefusesStrangers(t *testing.T) {
 	})
 }
 
-// net/http reports failed handshakes only in its error log. The server must report the TLS errors in that log as
-// refused connections, and must not report any other line.
+// net/http reports failed handshakes only in its error log. The server must report those that failed with a "tls:"
+// error as refused connections, and must not report any other line.
 func TestErrorLog(t *testing.T) {
 	var s testServer
 	l := errorLog{slog.New(slog.DiscardHandler), &s}

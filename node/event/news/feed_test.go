@@ -12,7 +12,7 @@ import (
 )
 
 // A subscription made with Follow(false) is shown to a person, so it must omit routine events, the local user's own
-// actions, and anything from before the node was ready.
+// changes, and changes to the lot from before the node was ready.
 func TestFeedForPeople(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 1}
 	applied := func(way event.Way, c lot.Change) func(*event.Bus) {

@@ -10,8 +10,8 @@ import (
 	"parking/node/event/news"
 )
 
-// Every FaultChanged must reach the bus's listeners. The feed must omit faults that the local user injected, and must
-// not report a replaced fault as healed.
+// Every FaultChanged must reach the bus's listeners. Follow(false) must omit faults that the local user injected, and
+// must not report a replaced fault as healed.
 func TestFaultsAreAnnounced(t *testing.T) {
 	for name, test := range map[string]struct {
 		news.FaultChanged

@@ -12,7 +12,7 @@ import (
 	"parking/node/event/news"
 )
 
-// Each reader must receive every event in order or count it as missed, whatever the other readers do.
+// Each of several concurrent readers must receive every event in order or count it as missed.
 func TestReadersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		feed := news.NewFeed(new(event.Bus))
