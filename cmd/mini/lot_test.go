@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A Lot must list the same vehicles as the reference model, however messages are lost, duplicated or reordered. The
-// exhaustive search runs first, because a short failing story (a sequence of steps) is easier to read than a long,
-// random one.
+// However messages are lost, duplicated or reordered, a Lot that isn't missing a causal dependency must list the same
+// vehicles as the reference model. The exhaustive search runs first, because a short failing story (a sequence of
+// steps) is easier to read than a long, random one.
 func TestLot(t *testing.T) {
 	if story := cmp.Or(search(5, "larry", "gary"), search(4, "larry", "gary", "harry")); story != "" {
 		t.Fatal("this story breaks the lot:\n" + story)

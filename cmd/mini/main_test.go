@@ -141,8 +141,8 @@ func TestWalkthrough(t *testing.T) {
 	harry.await("", "gary left: ")
 }
 
-// A node that starts after the gossip has died down must get every change by pulling, even if the changes fill several
-// packets and their author has left.
+// A node that starts late must get every change by pulling, even if the changes fill several packets and their author
+// has left.
 func TestPullServesLateNode(t *testing.T) {
 	c := newComputer(t)
 	larry, gary := c.start("larry"), c.start("gary")
@@ -309,7 +309,8 @@ func TestBadInputGetsOneLine(t *testing.T) {
 	}
 }
 
-// The prompt must run pasted lines one at a time, and mini must restore the terminal's modes however it exits.
+// The prompt must run pasted lines one at a time, and mini must restore the terminal's modes after "quit", Ctrl-D,
+// "kill-node" or SIGTERM.
 func TestTerminal(t *testing.T) {
 	for name, way := range map[string]struct {
 		keys string

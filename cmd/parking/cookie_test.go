@@ -68,7 +68,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	for _, n := range nodes {
 		must(n, "await members 3")
 	}
-	must(nodes[0], "rebalance") // so that most gate commands are forwarded to another node
+	must(nodes[0], "rebalance") // so that every node both forwards and serves gate commands
 	for _, n := range nodes {
 		must(n, "await gates 3 nodes 30s")
 	}

@@ -245,8 +245,8 @@ func (h tmuxHost) checkNodesOfLab(window string) {
 	}
 }
 
-// When a lab starts its own tmux server, that server must use the user's prefix key and colours. Whatever tmux.conf
-// says, it must survive a detach and exit when the last node quits.
+// When a lab starts its own tmux server, that server must use the user's prefix key and colours. It must survive a
+// detach and exit when the last node quits, even though tmux.conf says otherwise.
 func TestLabWithUserConfig(t *testing.T) {
 	h := newTmuxHost(t)
 	h.writeConfig(userConfig + "set -g destroy-unattached on\nset -s exit-unattached on\nset-hook -g client-detached kill-server\n")

@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// "read" must use the pager if, and only if, its output is longer than the screen.
+// "read" must use the pager for long output, but not for output that fits above the prompt.
 func TestPaging(t *testing.T) {
 	h := newHost(t, "PAGER=sed s/^/PAGED/")
 	var fill strings.Builder

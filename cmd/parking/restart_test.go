@@ -92,8 +92,8 @@ func (h *testHost) runPasted(line string) string {
 	return string(out)
 }
 
-// A node prints shell commands for starting another node. They must work when pasted, whichever flags the first node
-// was started with.
+// A node prints shell commands for starting another node. They must work when pasted, even if the first node has its
+// own cookie, cluster, address or discovery setting.
 func TestPrintedStartCommandsWork(t *testing.T) {
 	for name, flags := range map[string][]string{
 		"a typed cookie":  {"--cookie", "it's"},

@@ -61,7 +61,8 @@ func TestSecondSignalHurriesCleanup(t *testing.T) {
 	}
 }
 
-// However a node exits, it must restore the terminal's modes, and its peers must be able to tell a leave from a crash.
+// After "quit", Ctrl-D, SIGTERM, SIGHUP or "kill-node", a node must restore the terminal's modes, and its peers must be
+// able to tell a leave from a crash.
 func TestNodeRestoresTerminal(t *testing.T) {
 	stopIgnoringHangup()
 	for what, c := range map[string]struct {

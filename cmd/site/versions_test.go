@@ -26,8 +26,8 @@ func (s site) constant(name string) string {
 	return string(regexp.MustCompile(name + ` = "(\w+)"`).FindSubmatch(s[serviceWorker])[1])
 }
 
-// Every reference to a script or stylesheet must carry the build ID. The pattern is deliberately looser than
-// [reference], to catch kinds of reference that the builder misses.
+// Every reference to a script or stylesheet must carry the build ID, except those in or to the service worker. The
+// pattern is deliberately looser than [reference], to catch kinds of reference that the builder misses.
 func TestEveryReferenceHasTheBuild(t *testing.T) {
 	s := newSite(t)
 	quoted := regexp.MustCompile("['\"`(]([\\w./-]+\\.(?:js|css))(\\?v=\\w+)?['\"`)]")

@@ -62,8 +62,7 @@ func TestObjectsAreNamedAndLabelled(t *testing.T) {
 	})
 }
 
-// Every pod selector in the chart must match the nodes' pods. Only the NetworkPolicy's selectors may also match the
-// "helm test" pod.
+// The chart's own selectors must match the nodes' pods. Only the NetworkPolicy's must also match the "helm test" pod.
 func TestSelectors(t *testing.T) {
 	eachFile(t, func(t *testing.T, _ map[string]any, objects []runtime.Object) {
 		set := onlyObject[*apps.StatefulSet](t, objects)
@@ -252,7 +251,8 @@ func podOf(set *apps.StatefulSet, number int) core.Pod {
 	return pod
 }
 
-// The chart must create every object that a pod refers to, unless the values name an existing one.
+// The chart must create the service account, ConfigMaps and mounted Secrets that a pod uses, unless the values name
+// existing ones.
 func TestReferences(t *testing.T) {
 	eachFile(t, func(t *testing.T, values map[string]any, objects []runtime.Object) {
 		there := map[string]bool{"Secret lot-7-secrets": true, "ServiceAccount default": true, "ConfigMap lot-7-extra": true}

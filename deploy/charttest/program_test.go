@@ -120,7 +120,8 @@ func TestProgramAcceptsSettings(t *testing.T) {
 	})
 }
 
-// The values schema must have the same numeric limits as the program, and list only enum values that the program accepts.
+// The values schema must match the program's limits for gates, spaces and ack. For ledger, push and profile, it must
+// list only values that the program accepts.
 func TestSchemaMatchesProgram(t *testing.T) {
 	schema, err := os.ReadFile(chartDir + "/values.schema.json")
 	if err != nil {

@@ -80,8 +80,9 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 	}
 }
 
-// If a user reinstalls over a Raft lot's volumes but forgets "ledger: raft", no pod becomes ready, so an upgrade must be
-// allowed to correct the ledger setting. Once a pod is ready, the change must be refused, with advice on how to keep the lot.
+// If a user reinstalls over a Raft lot's volumes but forgets "ledger: raft", no pod becomes ready, so an upgrade must
+// be allowed to correct the ledger setting. Once a pod is ready, the change must be refused. So must a new gossip port,
+// with advice on how to keep the lot.
 func TestCorrectionOfLedger(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", values: values(t, `persistence: {enabled: true}`), cluster: config}.objects(t)...)

@@ -58,8 +58,8 @@ func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	return dial(t, path), stop
 }
 
-// Watch must pass every field of repl.Options to the node, and Exec must pass all except Events. An oversized Width or
-// Ack must be clamped.
+// Exec must pass every field of repl.Options except Events to the node, and Watch every field except Document. An
+// oversized Width or Ack must be clamped.
 func TestEachOptionReachesNode(t *testing.T) {
 	var got repl.Options
 	s := &scriptedSession{

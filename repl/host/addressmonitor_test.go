@@ -95,7 +95,7 @@ func TestLostAddress(t *testing.T) {
 	}
 }
 
-// A service must exit if a restart would give it a new address, but only once its old one has been gone for addressTimeout.
+// A service must exit if a restart would give it a new address, but not until its old one has been gone for addressTimeout.
 func TestServiceEndsIfItsAddressChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newMovingHost(t, true, getsOtherAddress)

@@ -98,7 +98,7 @@ func (c *closingConn) Close() error {
 	return nil
 }
 
-// Each connection over the limit must evict exactly one other, the oldest.
+// When all connections are idle, each one over the limit must evict only the oldest.
 func TestLimitClosesOneConnection(t *testing.T) {
 	var l connLimiter
 	conns := make([]closingConn, maxWebConns+3)
