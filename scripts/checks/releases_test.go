@@ -79,7 +79,7 @@ func TestReleases(t *testing.T) {
 }
 
 // The release archive's README must open with a command that doesn't need Go. The archive must contain every file that
-// its pages link to or tell users to run.
+// its pages link to, and the pictures, sessions and deployment files that they mention.
 func TestArchive(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -298,7 +298,7 @@ func TestPageKeepsLastPicture(t *testing.T) {
 	d.wantLastPicture(t)
 }
 
-// On Ctrl-C at any stage, a demo with a page must stop its nodes, remove its temporary files and exit with status 130.
+// At each of these stages, Ctrl-C must make a demo with a page remove its temporary files and exit with status 130.
 func TestInterruptWithPage(t *testing.T) {
 	for name, await := range map[string]func(*testing.T, *pageDemo){
 		"before the page is open": func(*testing.T, *pageDemo) {},

@@ -33,8 +33,8 @@ func (f resultTable) addSize(what string, bytes int) {
 	f.AppendRow(table.Row{what, strconv.FormatFloat(float64(bytes)/1e6, 'f', 1, 64) + " MB"})
 }
 
-// Every command in docs/containers.md must work and print what the page shows. The other subtests check that the
-// cluster recovers from container failures, and that a volume preserves the lot.
+// The commands in the console blocks of docs/containers.md must work and print what the page shows. The other subtests
+// check that the cluster recovers from container failures, and that a volume preserves the lot.
 func TestContainers(t *testing.T) {
 	c := newComposition(t)
 	t.Run("page", func(t *testing.T) { runConsole(t, "docs/containers.md", c.shell(), containerTimeout) })

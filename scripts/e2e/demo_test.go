@@ -232,7 +232,7 @@ func TestSignalCleansUp(t *testing.T) {
 	}
 }
 
-// Ctrl-C must shut down every node, even one that is suspended by SIGSTOP.
+// Ctrl-C must shut down even a node that is suspended by SIGSTOP.
 func TestStoppedNodeIsCleanedUp(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, waitingSession))

@@ -93,7 +93,7 @@ func (c *pageTest) testKeyboard() {
 
 	p.send(kb.Escape) // close the answer panel, in case a multi-line answer opened it
 
-	// The Tab key must reach every clickable element.
+	// The Tab key must reach every visible button, link, input and canvas.
 	p.do(chromedp.Evaluate[chromedp.Void]("observer.forgetFocus()"))
 	missed := []string{"anything"}
 	for presses := 0; len(missed) > 0 && presses < 300; presses++ { // recheck after every press, since new buttons can appear
@@ -147,8 +147,8 @@ func (c *pageTest) testWidths() {
 	}
 }
 
-// testReload checks that the pages survive a reload. A page removes the access key from its URL, so a browser cookie
-// must authorize the reload.
+// testReload checks that the pages survive a reload. Logging in redirects to a URL without the access key, so a browser
+// cookie must authorize the reload.
 func (c *pageTest) testReload() {
 	for _, p := range c.tabs {
 		p.do(chromedp.Reload())

@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// freePlayControls lists the controls on the free play page. Each path is a sequence of CSS selectors to press,
+// freePlayControls lists the main controls on the free play page. Each path is a sequence of CSS selectors to press,
 // separated by " then ". Alternative paths are separated by " or ". If a control is hidden, the test presses revealedBy
 // to make it appear.
 var freePlayControls = []struct{ path, revealedBy string }{
@@ -75,8 +75,8 @@ const pressScript = `((paths, random) => {
 	return isPressed ? labels.join(', then ') : '';
 })(%q, %d)`
 
-// testControls presses every control in free play twice, in random order. The test's seed fixes that order and seeds
-// the simulated cluster, but the virtual time of each press still varies between runs.
+// testControls presses each of freePlayControls twice, in random order. The test's seed fixes that order and seeds the
+// simulated cluster, but the virtual time of each press still varies between runs.
 func testControls(t *testing.T, dir string) {
 	seed := testkit.Seed(t)
 	browser := startBrowser(t)

@@ -30,7 +30,7 @@ const cramped = `(() => {
 	return problems;
 })()`
 
-// The site must work in small windows, with forced colours, and for users of screen readers.
+// The site must work in small windows and with forced colours, and must not make screen readers repeat its loading message.
 func testSiteDisplays(t *testing.T, dir string) {
 	browser, home := startBrowser(t), startClassHost(t, dir).plain
 	t.Run("small free play", func(t *testing.T) {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// The diagram must still be drawn after any action that replaces the run or rebuilds its history.
+// The diagram must still be drawn after actions such as "Go back" and "Start again", which replace the run or rebuild
+// its history.
 func testReplays(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)

@@ -40,7 +40,7 @@ func play(t *testing.T, name, text string) (story string) {
 	return answer.String()
 }
 
-// The script that "story" writes must pass when played, and must use the same ledger as the original session.
+// The script that "story" writes must pass when played, and must keep the original session's "--ledger raft" flag.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	for _, start := range []string{"move", "partition", "partition --ledger raft", "pause", "restart"} {
