@@ -36,7 +36,8 @@ func TestMismatch(t *testing.T) {
 		{"127.0.0.1", "::1", "::1", "start newcomer with --bind ::1"},
 		{"10.0.0.2", "fd00::2", "fd00::1", "start newcomer with --bind fd00::2"},
 		{"10.0.0.2", "10.0.0.2", "fd00::1", "start newcomer with --bind and an address that member can reach"},
-		{"10.0.0.1", "10.0.0.1", "fd00::2 at 10.0.0.2", "start newcomer with --bind fd00::1"}, // dual-stack: advertises IPv6, but was reached over IPv4
+		// A dual-stack member advertises IPv6, but was reached over IPv4.
+		{"10.0.0.1", "10.0.0.1", "fd00::2 at 10.0.0.2", "start newcomer with --bind fd00::1"},
 		{"127.0.0.1", "127.0.0.1", "fd00::2 at fe80::2", "start newcomer with --bind fd00::1"},
 	} {
 		announced, at, called := strings.Cut(c.member, " at ")
