@@ -8,9 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// However messages are lost, duplicated or reordered, a Lot that isn't missing a causal dependency must list the same
-// vehicles as the reference model. The exhaustive search runs first, because a short failing story (a sequence of
-// steps) is easier to read than a long, random one.
+// A Lot that has all its causal dependencies must list the same vehicles as the reference model, even if messages are lost,
+// duplicated or reordered. The exhaustive search runs first, because its counterexamples are shorter and easier to read.
 func TestLot(t *testing.T) {
 	if story := cmp.Or(search(5, "larry", "gary"), search(4, "larry", "gary", "harry")); story != "" {
 		t.Fatal("this story breaks the lot:\n" + story)

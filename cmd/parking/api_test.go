@@ -153,9 +153,8 @@ var ownType = regexp.MustCompile(`\bparking/[\w/]+\.\w+`)
 // stronger maps a kind of member to one that can replace it without breaking programs.
 var stronger = map[string]string{"promoted-field": "field", "pointer-method": "method"}
 
-// breaks returns the incompatible changes between a released API and the present one. Starting from the packages, it
-// matches types by where they are used, so that renaming one is allowed. A type's successor is the type that replaces
-// it in a declaration, and must be the same in every declaration.
+// breaks returns the incompatible changes between a released API and the current one. It pairs old and new types by where
+// they appear in declarations, so a type may be renamed as long as the same new type (its successor) replaces it everywhere.
 func breaks(release, present listing) (found []string) {
 	successors := make(map[string]string)
 	var compare func(owner, successor string)

@@ -8,7 +8,7 @@ import (
 	"parking/node"
 )
 
-// When a node leaves under load, its gates must be without an owner for only milliseconds, and no vehicle may be
+// When a node leaves under load, other nodes must take over its gates within milliseconds, and no vehicle may be
 // refused, lost or recorded twice.
 func TestGateOwnerLeaves(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {

@@ -249,8 +249,8 @@ func TestLoserStaysWithItsVehicles(t *testing.T) {
 	})
 }
 
-// A process that has lost its name must retry a failed handover before warning about unreplicated vehicles. Otherwise
-// the user might start a "save", only for the node to exit in the middle of it.
+// If a process loses a name conflict and fails to hand over its vehicles, it must retry before warning that they are
+// unreplicated. Otherwise the user might start a "save", only for the node to exit in the middle of it.
 func TestLoserRetriesBeforeItWarns(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32

@@ -237,7 +237,8 @@ func TestPauseOnAnotherHost(t *testing.T) {
 	})
 }
 
-// A node with --no-faults must not be pausable, even though a signal could stop it. Nor may it pause or resume others.
+// Pausing a node that runs with --no-faults must be refused, even though SIGSTOP wouldn't need its cooperation. That
+// node must also refuse to pause or resume others.
 func TestPauseOfANodeWithoutFaults(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")

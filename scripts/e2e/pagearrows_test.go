@@ -95,7 +95,7 @@ func expand(ranges []string) (dots []string) {
 	return dots
 }
 
-// problem returns what is wrong with an arrow, or "".
+// problem explains why the recorded events rule out an arrow, or returns "" if they allow it.
 func (r *record) problem(a arrow) string {
 	if a.End < a.Start {
 		return "ends before it starts"

@@ -131,8 +131,9 @@ func TestResultOfEachNode(t *testing.T) {
 	})
 }
 
-// Given no cookie, RotateCookie generates a random one, which is lost unless some node saves it. If every store fails
-// Check, the rotation must fail without changing anything. If they fail only in Keep, the result must say so.
+// Given no cookie, RotateCookie generates a random one, which is lost unless some node saves it. If no store is
+// writable at the start, the rotation must fail without changing anything. If the writes fail later, it must go ahead
+// and report that no node saved the cookie.
 func TestRandomCookieNeedsStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, stores, _ := startControllers(t, "gary", "larry")

@@ -626,7 +626,8 @@ gary> read
 `)
 }
 
-// A process killed while paused was last seen before the pause, but the story must put the kill after it.
+// A paused process records nothing, so if it is killed, its history ends before the pause. The story must still put the
+// kill after the pause.
 func TestPausedNodeIsKilled(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)

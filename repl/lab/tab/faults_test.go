@@ -28,9 +28,9 @@ import (
 
 var faultSeeds = flag.Int("faults.seeds", 0, "number of seeds for TestFaultsAgree, with up to 30 nodes (0: a few small ones)")
 
-// A replay of the story must reproduce the faults that were really in force, and a live page opened later must show
-// their cuts and delays. The test injects and heals random faults among nodes with awkward names. After each step it
-// admits a vehicle, which marks a moment at which to compare the links.
+// The test injects and heals random faults among nodes with awkward names. Replaying the story must reproduce those
+// faults, and a live page opened afterwards must show the cuts and delays in its history. A vehicle entered after each
+// step is the checkpoint for comparing links.
 func TestFaultsAgree(t *testing.T) {
 	t.Parallel()
 	seeds, maxSize := 10, 8
