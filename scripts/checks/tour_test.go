@@ -22,8 +22,8 @@ const tourPage = "docs/development/architecture.md"
 // title. A trailing arrow means that the named function calls the next one in the tour.
 var tourName = regexp.MustCompile("\\[?`([\\w.]+)`" + `(?:\]\(\.\./\.\./([\w/]+\.go)(#L\d+(?:-L\d+)?)?(?: "([^"]+)")?\))?(\s+→)?`)
 
-// The code tour in architecture.md must match the source: the functions it names, the calls between them and the line numbers
-// in its links. A link spans the whole function or, if it has a title, the statement that starts with that title.
+// The function names, calls and line numbers in architecture.md's code tour must match the source. A link's line range covers
+// the whole function, unless the link has a title. In that case it covers the statement that starts with the title.
 func TestTour(t *testing.T) {
 	if !*update { // run alone under -update, which rewrites a page that other tests read
 		t.Parallel()

@@ -298,7 +298,7 @@ func TestPageKeepsLastPicture(t *testing.T) {
 	d.wantLastPicture(t)
 }
 
-// At each of these stages, Ctrl-C must make a demo with a page remove its temporary files and exit with status 130.
+// Ctrl-C at each of these stages must make "parking demo --ui" remove its temporary files and exit with status 130.
 func TestInterruptWithPage(t *testing.T) {
 	for name, await := range map[string]func(*testing.T, *pageDemo){
 		"before the page is open": func(*testing.T, *pageDemo) {},
@@ -323,8 +323,8 @@ func TestInterruptWithPage(t *testing.T) {
 	}
 }
 
-// With --step, Enter must advance the session. Once it ends, keystrokes must go to the prompt that --stay opens. The
-// prompt must move to another node if its node dies, and "quit" must end the demo.
+// With --step, Enter must advance the session. After the last step, input must go to the prompt that --stay opens. If
+// that prompt's node dies, the prompt must move to another node.
 func TestPromptAfterSession(t *testing.T) {
 	t.Parallel()
 	d, keyboard, await := startInTerminal(t, "--stay", "--step", "--no-color", sessionFile(t, "start larry gary\nlarry> spaces\n"))

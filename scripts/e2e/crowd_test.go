@@ -165,8 +165,8 @@ func (c *crowd) notePauses(ctx context.Context) {
 	c.paused = slices.DeleteFunc(c.paused, func(name string) bool { return !strings.Contains(faults, "pause "+name) })
 }
 
-// startOrEnd starts the named node if it is down, and otherwise stops or kills it. The at argument names the node that
-// issues any "kill-node" command, and which is never stopped itself.
+// startOrEnd starts the named node if it is down, and otherwise stops or kills it. It never stops the node given by at,
+// which it uses to run "kill-node".
 func (c *crowd) startOrEnd(ctx context.Context, name, at string) (err error) {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a start or an end", 30*time.Second)
 	defer cancel()

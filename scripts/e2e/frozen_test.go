@@ -8,9 +8,9 @@ import (
 	"parking/repl/lab/session"
 )
 
-// In the "frozen" session, larry wakes from a pause and runs a command for a gate that has since moved. Occasionally
-// larry learns of the move before running the command. Under Raft, the session must pass in that case too, but must
-// still fail if larry records the vehicle itself.
+// In the "frozen" session, larry wakes from a pause and admits a vehicle at a gate that another node has taken over.
+// Occasionally larry hears of the takeover first, and forwards the command. Under Raft, the session must pass in that
+// case too, but must fail if larry records the vehicle itself.
 func TestFrozenWhenNewsArrivesFirst(t *testing.T) {
 	t.Parallel()
 	const late, news = `larry> gate 1 enter "LATE 1"`, "gary> resume larry\ngary> await members 3\nlarry> await converged\n"

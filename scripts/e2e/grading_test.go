@@ -60,8 +60,8 @@ func TestGradingWithoutProgress(t *testing.T) {
 	}
 }
 
-// The grader plants a bug in the user's clone, whose source may differ from the running program. An answer that fails
-// in the clone even without the bug must not get credit for finding it.
+// An answer is graded by whether it fails once a bug is planted in the user's clone. The clone may differ from the
+// running program, so an answer that fails there even without the bug must get no credit.
 func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	t.Parallel()
 	clone := t.TempDir()
@@ -87,9 +87,9 @@ func TestGradingPlaysTheCloneWithoutTheBug(t *testing.T) {
 	}
 }
 
-// A Raft election can mask lesson 10's planted bug, in which case the session's last change goes unconfirmed. The judge
-// must then play the session again, but must not retry one that simply misses the bug. The fake buggy program here
-// works on the first run and fails to start on the second, so only a retry exposes it.
+// A Raft election can mask lesson 10's planted bug, leaving the session's last change unconfirmed. The judge must retry
+// such a session, but not one that simply misses the bug. The fake buggy program works on the first run and fails to
+// start on the second, so an answer is accepted only if it is retried.
 func TestBugThatHidesOnce(t *testing.T) {
 	t.Parallel()
 	const program = `#!/bin/sh

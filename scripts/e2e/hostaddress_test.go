@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// When a laptop's IP address changes, its node must tell the user, and the peer must report that node as failed only
-// once. When the old address returns, the node must rejoin without losing its vehicles.
+// When a laptop's IP address changes, its node must tell the user, and the peer must log exactly one failure for that
+// node. When the old address returns, the node must rejoin without losing its vehicles.
 func TestMachinesChangeAddress(t *testing.T) {
 	needHosts(t)
 	t.Parallel()

@@ -146,8 +146,9 @@ func playOneWay(t *testing.T, c *hostCluster, method faultMethod, r *scenarioRes
 	c.watch(watchTime, "all see each other by harry", c.agree)
 	r.observe("harry passes on what they say, so all see each other alive")
 	healAndCheck(t, c, method, r, "one-way cut")
-	// A vehicle whose command got no answer may have been admitted anyway. Log these without comparing the fault methods,
-	// which differ here: packet filters may let a stream's first bytes through, while parking's faults block it immediately.
+	// A vehicle may have been admitted even though its command got no answer. Such vehicles are only logged, not
+	// compared, because they depend on the fault method: packet filters may let a stream's first bytes through, while
+	// parking's faults block it immediately.
 	t.Logf("larry has these vehicles, although their entry got no answer: %s", c.hosts["larry"].unknownPlates())
 }
 

@@ -47,9 +47,9 @@ func goVariables(t *testing.T) (env []string) {
 	return env
 }
 
-// Each lesson's sample answer must pass with real processes. Building parking with a planted bug is slow, so it is done
-// only for lessons selected with -exercises. Those lessons also have their other stored answers graded. Package
-// repl/lab/tab grades all answers in virtual time, but without the bugs.
+// Each lesson's sample answer must pass with real processes. Building parking with a planted bug is slow, so the test
+// plants bugs and grades the other stored answers only for lessons selected with -exercises. Package repl/lab/tab
+// grades all answers in virtual time, but without the bugs.
 func TestExercises(t *testing.T) {
 	t.Parallel()
 	for _, l := range session.Lessons() {
@@ -88,8 +88,9 @@ func wantSolved(t *testing.T, l session.Lesson) {
 	}
 }
 
-// wantSolvedWithoutBug checks l's sample answer without planting the lesson's bug. A resumed node may happen to hear from its
-// peers before running its queued command, so this uses the judge, which retries in that case, rather than "parking demo".
+// wantSolvedWithoutBug checks l's sample answer without planting the lesson's bug. It uses the judge rather than
+// "parking demo" because only the judge retries when a resumed node happens to hear from its peers before running its
+// queued command.
 func wantSolvedWithoutBug(t *testing.T, l session.Lesson) {
 	t.Helper()
 	script, err := parse(sessionFile(t, l.Answer))
@@ -149,9 +150,9 @@ func judgeAnswers(t *testing.T, lesson int) {
 	}
 }
 
-// A command typed at a paused node races with messages from its peers, so the judge must retry the session if that step
-// fails, but not if any other step does. Here "save" fails on the first run only, because the test then creates the
-// missing directory.
+// A command typed at a paused node races with messages from its peers when the node resumes. The judge must therefore
+// retry the session if that step fails, but not if another step does. Here "save" fails on the first run only, because
+// the test then creates the missing directory.
 func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 	t.Parallel()
 	for before, isSolved := range map[string]bool{"gary> pause larry": true, "gary> read": false} {
@@ -179,9 +180,8 @@ func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	// Any input advances a slide, so the "7"s lead to the first question, which rejects 7 as a choice. "1" is a wrong
-	// answer, but still plays the question's commands. Five presses of Enter then lead through the next slides and
-	// "isolate" to step 8.
+	// Any input advances a slide, so "7" is repeated until it reaches the first question, which rejects it. "1" is a
+	// wrong answer, but still plays the question's commands. Pressing Enter five times then advances to step 8.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {
@@ -190,8 +190,8 @@ func TestLessonContinues(t *testing.T) {
 		}
 	}
 	second := learnCommand(t, "1", "--ui=false")
-	// Each input line answers a question or advances a step. The lines start with "#" so that the prompt that follows
-	// the lesson treats unused ones as comments.
+	// Each input line answers a question or advances a step. Leftover lines go to the prompt that opens after the
+	// lesson, so they start with "#" to make it ignore them.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
 	if err != nil {

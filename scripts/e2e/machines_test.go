@@ -61,7 +61,7 @@ func (m *machine) command(args ...string) *exec.Cmd {
 	return c
 }
 
-// run runs parking with the given arguments until it ends. The result ok is true if the exit code was 0.
+// run runs parking to completion. ok reports whether it exited with status 0.
 func (m *machine) run(args ...string) (out string, ok bool) {
 	m.t.Helper()
 	b, err := m.command(args...).CombinedOutput()
@@ -208,8 +208,8 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	if !regexp.MustCompile(`(?m)^ (gary|harry) +` + regexp.QuoteMeta(student.net.ip(student.name)) + `:7946 +alive`).MatchString(out) {
 		t.Error("no student has joined at port 7946, for which the page opens the firewalls")
 	}
-	// After a node leaves, its name must stay reserved for the machine that used it, so only the student's machine gets
-	// "moe" again.
+	// After a node leaves, its name must stay reserved for its machine. Here the student's machine gets "moe" back,
+	// although the teacher starts a node in between.
 	for _, start := range []struct {
 		at   *machine
 		name string

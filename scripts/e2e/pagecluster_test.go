@@ -185,8 +185,8 @@ func byName(nodes []shownNode) map[string]shownNode {
 	return all
 }
 
-// awaitLots waits until every page shows the wanted plates for each node, along with the digest that the node itself
-// reports. It then appends a snapshot of each page to c.moments.
+// awaitLots waits until every page shows each node with the wanted plates and the node's actual digest. It then appends
+// a snapshot of each page to c.moments.
 func (c *pageTest) awaitLots(want map[*pageNode]string) {
 	c.larry.t.Helper()
 	var problem string

@@ -79,8 +79,8 @@ func (c *pageTest) testCommit() {
 	}
 }
 
-// showsMajority reports whether the page saw the request for plate pending on all three nodes. If so, it also fails the
-// test if any node committed the request before two nodes had stored it.
+// showsMajority reports whether the page saw plate's Raft log entry waiting to commit on all three nodes. If so, it
+// fails the test if a node committed the entry before two nodes had stored it.
 func (p *tab) showsMajority(plate string) (found bool) {
 	p.t.Helper()
 	p.await("the request for "+plate+" waits nowhere", fmt.Sprintf("observer.requests(%q).every(r => r.ended)", plate))

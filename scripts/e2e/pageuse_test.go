@@ -115,8 +115,8 @@ func (c *pageTest) testKeyboard() {
 	p.await("the space bar stops the time", "parking.mode === 'still'")
 	p.press("l")
 	p.await("L returns to the present", "parking.mode === 'live'")
-	// Rewind until KEY 1's entry is the latest change. One step may not be enough, since nodes also make changes of
-	// their own.
+	// Rewind until the latest change is the arrival of "KEY 1". One step may not be enough, since nodes also make
+	// changes of their own.
 	if !p.stepBack("parking.pointer.latestMark.plate === 'KEY 1'") {
 		p.t.Error("the page has no mark for KEY 1")
 	}

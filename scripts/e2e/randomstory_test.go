@@ -24,9 +24,9 @@ var (
 	storyRounds = flag.Int("story-rounds", 0, "the number of random stories under each ledger")
 )
 
-// After a random session with crashes and link faults on simulated nodes, the script that "story" writes must replay
-// without error. The replay must leave each node with the same vehicles as the original, unless the story warns that
-// the outcome depends on timing.
+// The "story" command writes a script that reproduces a session. After random crashes and link faults on simulated
+// nodes, that script must replay without error. Each node must end up with the same vehicles as before, unless the
+// script warns that the outcome depends on timing.
 func TestRandomStories(t *testing.T) {
 	t.Parallel()
 	rounds := 2

@@ -188,7 +188,7 @@ func TestOldSessions(t *testing.T) {
 }
 
 // addAwaits inserts the "await" commands that some old sessions are missing. Without them, a node on a busy machine may
-// run a command before noticing a change, a death or a broken connection, and answer differently.
+// give a different answer because it hasn't yet noticed a change, a dead peer or a broken connection.
 func addAwaits(text string) string {
 	for _, gap := range []struct{ above, await, below string }{
 		{`gary> gate 1 enter "2FAST4U"`, `harry> await vehicle "2FAST4U"`, `harry> gate 2 enter "HARRY 1"` + "\n   0 of 3"},
@@ -316,8 +316,8 @@ func TestWrongExpectation(t *testing.T) {
 	}
 }
 
-// A step marked "!" is expected to fail, so a typo in it could pass unnoticed. The demo must print a note about such a
-// typo, but not about a valid command that is refused.
+// A step marked "!" is expected to fail, so a typo in it could pass unnoticed. The demo must warn about such a typo,
+// but stay quiet when a valid command is refused.
 func TestNoteAboutTypingMistake(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, "start larry\n! larry> gaet 1 enter A\n! larry> isolate gray\n! larry> read --stal\n! larry> track_exit A\n"))

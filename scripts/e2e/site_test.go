@@ -138,9 +138,8 @@ func runNodeTests(t *testing.T, file, dir string) {
 	testkit.RunJavaScript(t, []string{"scripts/e2e/testdata/" + file}, "SITE="+dir)
 }
 
-// serveSite serves dir under /some/where/, like a plain web server. If unpacks is true, the gzipped WebAssembly program
-// is sent with a Content-Encoding header, as on some servers, so the browser decompresses it. The returned counter
-// tracks requests for that program.
+// serveSite serves dir under /some/where/, and counts requests for the gzipped WebAssembly program. If unpacks is true,
+// it sends that program with a Content-Encoding header, as some servers do, so the browser decompresses it.
 func serveSite(t testing.TB, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
 	downloads = new(atomic.Int32)
 	files := http.StripPrefix("/some/where", http.FileServer(http.Dir(dir)))
@@ -228,8 +227,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.awaitRun()
 	p.click("Buttons")
 
-	// The entry travels from larry to gary in two packets, and the test has to drop both. Keep stepping until the
-	// second is in flight, since "Next message" may stop at a probe first.
+	// The test has to drop both packets that carry the entry from larry to gary. "Next message" may stop at a probe
+	// first, so keep stepping until the second packet is in flight.
 	p.click("Let a vehicle in")
 	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
 	for p.countCopies() == 1 {

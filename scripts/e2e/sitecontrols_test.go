@@ -54,9 +54,9 @@ const (
 	revealMessage = "#step or #pause"
 )
 
-// pressScript presses the controls along the first available path and returns their labels, or "" if no path is
-// available. It runs synchronously so that no control can vanish halfway. Finally it forces a redraw, to test drawing
-// an empty history (see replayBy).
+// pressScript presses the controls along the first available path and returns their labels, or "" if there is none. It
+// runs synchronously so that no control can vanish halfway. Like replayBy, it then forces a redraw, which tests drawing
+// while the history may still be empty.
 const pressScript = `((paths, random) => {
 	const pick = all => all[random %% all.length];
 	const press = selector => {

@@ -131,8 +131,8 @@ func testDraftWithFullStorage(t *testing.T, browser context.Context, home string
 	p.wantClean()
 }
 
-// "Resume the lesson" must keep the student's draft even if localStorage is blocked, in which case the usual page
-// reload would lose it.
+// "Resume the lesson" normally reloads the page, which would lose the student's draft if localStorage is blocked. The
+// draft must survive even then.
 func testDraftWithBlockedStorage(t *testing.T, browser context.Context, home string) {
 	p := openAddress(t, browser, "the site", "about:blank")
 	p.do(call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{

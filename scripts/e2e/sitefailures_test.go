@@ -55,8 +55,8 @@ func testSiteFailures(t *testing.T, dir string) {
 	t.Run("blocked download", func(t *testing.T) { testBlockedDownload(t, dir) })
 }
 
-// A fileFailure is a way for a request to fail. Its want field is a regexp for the error that the page then shows, with
-// NAME standing for the file's name.
+// A fileFailure is a way for a request to fail. Its want field is a regexp matching the page's error message, with NAME
+// as a placeholder for the file name.
 type fileFailure struct {
 	name  string
 	fault hostFault

@@ -79,8 +79,8 @@ func (p *tab) chooseSubject(name string) {
 		`Object.assign(document.querySelector('#subject'), { value: %q }).dispatchEvent(new Event('change'))`, name))
 }
 
-// growOnPhones runs the first suggested command, drops the resulting message that has the given label, and adds two
-// nodes. It checks the phone layout along the way.
+// growOnPhones checks the phone layout with three nodes, then with five. Along the way, it runs the first suggested
+// command and drops the resulting message with the given label.
 func (p *tab) growOnPhones(message string) {
 	p.t.Helper()
 	p.click("Pause")
@@ -124,8 +124,8 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 	}
 }
 
-// Pausing must not let election news replace a headline about a fault, since the viewer may have paused to read it. The
-// isFullSpeed flag holds such news back, so it must stay set during a pause, and be cleared by stepping to the next message.
+// A viewer may pause to read a headline about a fault, so pausing must not replace it with one about an election. The page
+// holds election headlines back while isFullSpeed is set. That flag must survive a pause, but be cleared by "Next message".
 func testPauseKeepsHeadline(t *testing.T, dir string) {
 	server, _ := serveSite(t, dir, false)
 	p := openSite(t, startBrowser(t), server.URL+"/some/where/play.html?ledger=raft")

@@ -67,9 +67,9 @@ func (p *tab) enterVehicle(plate string) {
 		node.vehicles().some(vehicle => vehicle.plate === %q))`, plate))
 }
 
-// replayBy clicks a button that restarts or rewinds the simulation, and waits until it is ready. It forces a frame
-// right after the click, so that drawing an empty history is tested even if the worker delivers new events before the
-// browser's next frame.
+// replayBy clicks a button that restarts or rewinds the simulation, and waits until it is ready. To test drawing an
+// empty history, it forces a frame right after the click. Otherwise the worker might deliver new events before the
+// browser draws one.
 func (p *tab) replayBy(button string) {
 	p.t.Helper()
 	evaluate[bool](p, `(`+button+`.click(), parking.fit.advance(16), true)`)

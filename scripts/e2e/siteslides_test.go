@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// When free play opens, the diagram must show its two initial vehicles entering, but none of the other setup. Under
-// Raft, the label on a vote message must not overlap any other label.
+// When the free play page opens, its diagram must show the two initial vehicles entering, but not the rest of the
+// cluster's setup. Under Raft, a vote message's label must not overlap any other label.
 func testReadablePicture(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, _ := serveSite(t, dir, false)

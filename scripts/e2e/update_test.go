@@ -96,8 +96,8 @@ func TestUpdatedSessionsPlay(t *testing.T) {
 	}
 }
 
-// wantFacts checks that --update kept the important part of each answer. The original session gives that part in the
-// command's trailing comment, and the updated session must still expect it.
+// wantFacts checks that --update kept the important part of each answer. In the original session, a comment after each
+// command quotes the text that the updated session must still expect.
 func wantFacts(t *testing.T, session, updated, ledger string) {
 	t.Helper()
 	expectations := typedLine.Split(updated, -1)[1:]

@@ -227,9 +227,8 @@ func (u *upgrade) settle() {
 	u.must("larry", "await converged 1m")
 }
 
-// wantTeamwork checks that every node can use every gate and, under the CRDT, that its entries reach the others by
-// gossip. The rest of the test wouldn't notice if either were broken, since it tolerates failed calls and anti-entropy
-// makes up for lost gossip.
+// wantTeamwork checks that every node can use every gate and, under the CRDT, that each node's entries spread by gossip. The
+// rest of the test would miss both problems, since it tolerates failed calls, and anti-entropy makes up for lost gossip.
 func (u *upgrade) wantTeamwork() {
 	u.must("gary", "rebalance")
 	for _, name := range upgradeNames {
