@@ -46,8 +46,8 @@ func (o olderNode) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 	return reply, err
 }
 
-// A joiner whose address the members can't reach must be refused, and told which flag to change. The joiner checks this
-// too, so it must work even if the member runs an older release.
+// If the members can't reach a joiner's address, the join must fail with an error that says which flag to change. Both
+// sides check the address, so this must work even against an older member.
 func TestUnreachableAddressIsRefused(t *testing.T) {
 	needsRealNetwork(t)
 	for _, c := range []struct{ larry, gary, want string }{
@@ -127,8 +127,8 @@ func (unreachable) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 
 func announceWrongAddress(c *node.Config) { c.Network = unreachable{c.Network} }
 
-// A node that can't be reached at its advertised address, say because of a firewall, must not become a member, or it
-// would keep being marked as failed. Whichever side has the bad address, the joiner must report it.
+// If a node is unreachable at its advertised address, say behind a firewall, the join must fail, or the node would keep
+// being marked as failed. The joiner must report the bad address, whether its own or the member's.
 func TestWrongAnnouncedAddress(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)

@@ -89,7 +89,7 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 }
 
 // Nodes must compare digests often after gossip, in case a message was lost. During a steady, loss-free stream of
-// changes they must compare rarely, since a loss would soon show up as a missing sequence number.
+// changes they must back off, since a gap in the sequence numbers would soon reveal a loss.
 func TestPullsDuringStream(t *testing.T) {
 	for _, c := range []struct {
 		name        string

@@ -47,7 +47,7 @@ func (l *lab) cutAndRecord(larry, gary string) {
 	}
 }
 
-// A joiner must not report ready or run gates while it can't pull from a member that has changes nobody else has.
+// If only one member has certain changes and a joiner can't pull from it, the joiner must not report ready or run gates.
 func TestJoinerCatchesUpLater(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var pulls atomic.Int64

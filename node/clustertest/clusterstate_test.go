@@ -38,8 +38,8 @@ func (l *lab) eventually(within time.Duration, what string, holds func() bool) t
 	return time.Since(begin)
 }
 
-// settled waits until all live nodes agree on the number of live members, on the digest and on each gate's owner, and
-// only that owner runs the gate. It returns the time taken. Pass 0 to assert that the cluster has already settled.
+// settled waits until the live nodes agree on the live member count, digest and gate owners, and each gate runs only on
+// its owner. It returns the time taken. Pass 0 to assert that the cluster has already settled.
 func (l *lab) settled(within time.Duration) time.Duration {
 	l.t.Helper()
 	return l.eventually(within, "a settled cluster", func() bool {

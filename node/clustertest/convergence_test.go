@@ -114,8 +114,8 @@ func TestReplicasConverge(t *testing.T) {
 	}
 }
 
-// Anti-entropy must work both ways: a node that makes no periodic pulls must pull back when a peer's pull shows that it
-// is behind.
+// Anti-entropy must work both ways. If an incoming pull shows a node that it is behind, it must pull in return, even
+// without periodic pulls of its own.
 func TestNodeThatNeverPulls(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)

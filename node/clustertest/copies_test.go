@@ -54,8 +54,8 @@ func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
 	})
 }
 
-// FindCopies must count a lagging Raft follower that is merely slow, but not one that can't catch up, even if it is
-// listed as alive.
+// FindCopies must count a Raft follower that is merely slow. It must not count one that can't catch up, even while that
+// follower is listed as alive.
 func TestLaggingFollowerMustCatchUp(t *testing.T) {
 	useRaft := func(c *node.Config) { c.Ledger = node.RaftLedger }
 	for name, c := range map[string]struct {

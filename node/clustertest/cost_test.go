@@ -25,8 +25,8 @@ func (l *lab) startTogether(size int) {
 	l.settled(10 * time.Second)
 }
 
-// Startup must stay within a budget of connections and pulls, and recovery from a crash within a budget of pulls. These
-// counts determine a large cluster's speed but, unlike timings, don't depend on the machine. Use -v to see them.
+// Startup must stay within a budget of connections and pulls. Crash recovery has a pull budget too. These counts
+// determine a large cluster's speed but, unlike timings, don't depend on the machine. Use -v to see them.
 func TestCostOfStart(t *testing.T) {
 	for _, c := range []struct {
 		ledger             string

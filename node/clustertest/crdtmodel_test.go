@@ -81,8 +81,8 @@ func (m *crdtModel) checkSuccess(x *request) {
 			x.dots = append(x.dots, t.Dot)
 		}
 	}
-	// An exit identifies the entry that it removes, not the plate. So if a remote gate made the exit and this node
-	// doesn't have the entry, x.after won't show the exit.
+	// An exit record refers to an entry, not a plate. If a remote gate recorded the exit and this node doesn't have the
+	// entry, looking up the plate (x.after) won't find the exit.
 	isGateExit := x.out && x.byGate
 	hadEntry := x.exclusive && len(liveDots(x.before)) > 0
 	mustShow := !isGateExit || hadEntry
@@ -106,8 +106,8 @@ func (m *crdtModel) checkSuccess(x *request) {
 // checkFailure checks that the reason given for an error could have been true.
 func (m *crdtModel) checkFailure(x *request) {
 	wasIn, isIn := len(liveDots(x.before)) > 0, len(liveDots(x.after)) > 0
-	// wasIn and isIn prove a refusal wrong only if the node itself refused, and the vehicle can't have come and gone
-	// during the request.
+	// The before and after snapshots can disprove a refusal only if this node made the decision, and the vehicle can't
+	// have come and gone between them.
 	isConclusive := !x.byGate && (x.begin.Equal(x.end) || x.exclusive)
 	switch code := lot.CodeOf(x.err); {
 	case code == lot.Present && !x.out && x.exclusive && !m.otherEntry(x):
@@ -129,8 +129,7 @@ func (m *crdtModel) checkFailure(x *request) {
 	}
 }
 
-// checkAcks checks that x's change reached its own node and at least x.acks others, given the number of replicas that
-// have it. The caller must hold m.mu.
+// checkAcks checks that x's change reached its own node and at least x.acks others. The caller must hold m.mu.
 func (m *crdtModel) checkAcks(x *request, had int) {
 	mayBeOthers := m.shortLogs && !x.exclusive // if x's change was trimmed, x.dots may belong to a later request
 	if len(x.dots) > 0 && had <= x.acks && !mayBeOthers {

@@ -161,8 +161,8 @@ func TestVerdictOnDisks(t *testing.T) {
 	})
 }
 
-// Without disks, Raft doesn't promise to keep the lot when a majority crashes, so the verdict after such a crash must
-// still be "kept".
+// Without disks, Raft doesn't promise to preserve the lot when a majority crashes. Such a crash breaks no guarantee, so
+// the verdict must be "kept".
 func TestVerdictAfterLostLogs(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
@@ -251,8 +251,8 @@ func TestUnchangedLotOnDiskJoins(t *testing.T) {
 	})
 }
 
-// A power cut may cost a CRDT node its last second of changes. The verdict must allow such a loss only if the change
-// was recent and the boot ID has changed.
+// A power cut may cost a CRDT node its last second of changes. The verdict must excuse a lost change only if it was
+// recent and the computer has rebooted.
 func TestVerdictAfterPowerCut(t *testing.T) {
 	for _, c := range []struct {
 		boot string        // boot ID after the restart

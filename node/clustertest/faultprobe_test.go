@@ -32,8 +32,8 @@ const (
 // isSlow reports whether link delays could make a command time out before nodes reconnect.
 func (s *sim) isSlow() bool { return s.faults.worst().Delay >= maxDelay }
 
-// sleep sleeps for at least d. It also waits out any timed pause that could otherwise expire during the next step. If
-// steps run one at a time and it has slept for catchUpTime, it then checks the faults against the model.
+// sleep sleeps for d, or longer if a timed pause could otherwise expire during the next step. After sleeping for
+// catchUpTime or more, it checks the faults against the model, provided that steps run one at a time.
 func (s *sim) sleep(d time.Duration) {
 	wake := time.Now().Add(d)
 	for range s.faults.nodes {
@@ -61,7 +61,8 @@ func (s *sim) sleep(d time.Duration) {
 	s.checkLists()
 }
 
-// catchUp waits until every unpaused node knows of every fault, in case the next step stops the only node that knows of one.
+// catchUp waits for news of the faults to reach every unpaused node. Otherwise the next step might stop the only node
+// that knows about a fault.
 func (s *sim) catchUp() {
 	if s.faults.isCatchingUp && s.pace == stepwise {
 		s.sleep(catchUpTime)

@@ -67,8 +67,8 @@ func (n *testNode) reasons(k node.Kind) (all []string) {
 	return all
 }
 
-// Every node must notice a partition, and both sides must keep accepting writes. A "heal" must promptly reunite the
-// sides, even if it isn't typed on the side that ordered the partition.
+// Every node must notice a partition, and both sides must keep accepting writes. Running "heal" must promptly reunite
+// them, even from the side that didn't run "partition".
 func TestPartitionAndHeal(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

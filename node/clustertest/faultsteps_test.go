@@ -21,8 +21,8 @@ func (s *sim) shuffled() []string {
 	return names
 }
 
-// command runs a command on the given node. Any error fails the test, unless steps run concurrently, in which case only
-// a lot.Range error does.
+// command runs a command on the given node, and fails the test on error. If steps run concurrently, only an
+// out-of-range argument (lot.Range) counts as an error.
 func (s *sim) command(at, text string, run func(context.Context, *testNode) error) {
 	s.logf("%s> %s", at, text)
 	n := s.get(at)
@@ -94,8 +94,8 @@ func (s *sim) known(at string) []string {
 	return filter(s.shuffled(), func(name string) bool { return s.knows(at, name) })
 }
 
-// knows reports whether a command on the first node can refer to the second node's current process. A node may not have
-// heard of a restart yet, unless all nodes share a computer and the pace is stepwise.
+// knows reports whether the first node has heard of the second's current process, so that a command can refer to it.
+// News of a restart can lag, unless all nodes share a computer and steps run one at a time.
 func (s *sim) knows(at, name string) bool {
 	if name == at || (s.computers == oneComputer && s.pace == stepwise) {
 		return true

@@ -25,8 +25,8 @@ func gateIDs(from, to int) (out []lot.GateID) {
 	return out
 }
 
-// Every gate must be usable from every node. Absent or present vehicles, a full lot and unknown gates must be refused
-// with the right code and message.
+// Every gate must be usable from every node. Invalid requests, such as entering a full lot or using an unknown gate,
+// must fail with the right code and message.
 func TestGateCallsFromAnyNode(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")

@@ -76,8 +76,8 @@ func (n *testNode) lists(o *testNode) bool {
 	return false
 }
 
-// whileWatchingGates calls f, and fails the test if a gate's downtime exceeds gap or its time on two nodes exceeds
-// overlap. Overlaps count only while the two nodes see each other as alive.
+// whileWatchingGates calls f, and fails the test if a gate is down for longer than gap, or runs on two nodes for longer
+// than overlap. Overlaps count only while both nodes see each other as alive.
 func (l *lab) whileWatchingGates(gates int, gap, overlap time.Duration, f func()) {
 	l.t.Helper()
 	w := l.watchGates(gates)

@@ -28,8 +28,8 @@ func TestGatesStayAfterHeal(t *testing.T) {
 	})
 }
 
-// An isolated node declares the others dead, and may still be gossiping those reports when the cut heals. The others
-// never lost contact, so the reports must not make them take over each other's gates.
+// An isolated node declares the others dead, and may still be gossiping that when the cut heals. The others never lost
+// contact with each other, so they must not take over each other's gates.
 func TestHealSpreadsNoRumourOfDeath(t *testing.T) {
 	inLabs(t, 20, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Gossip = 70 * time.Millisecond } // slow, so the reports are still queued at the heal

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A diskless node must not report ready without the lot if another node on its computer has it. A CRDT node must also
-// consider itself cut off, so that it doesn't overwrite a saved lot.
+// If a diskless node is missing the lot while another node on its computer has it, the first must not report ready.
+// Under the CRDT, it must also consider itself cut off, so that it doesn't overwrite a saved lot.
 func (s *sim) checkMissingLot(n *testNode) {
 	if s.computers != oneComputer || s.disk != "none" || s.mayLackLot() {
 		return

@@ -81,7 +81,8 @@ func (s *sim) chooseName(x *slot) {
 	}
 }
 
-// knownNames returns the names that a new node is sure to hear of: every member ever listed by a node that will answer it.
+// knownNames returns the names that a new node is sure to learn. It collects them from the past and present member
+// lists of the nodes that will respond.
 func (s *sim) knownNames() map[string]bool {
 	known := make(map[string]bool)
 	for _, n := range s.running() {

@@ -85,8 +85,8 @@ func (s *sim) stopStep(stop func(at string, x *slot)) func(string) {
 	}
 }
 
-// mayStop reports whether the named node may be stopped. If it allows an exit that could destroy a majority of the Raft
-// logs, it records the fact logsGone.
+// mayStop reports whether the named node may be stopped. If it allows a stop that could destroy most of the Raft logs,
+// it records logsGone to relax later checks.
 func (s *sim) mayStop(at, name string) bool {
 	switch {
 	case s.pace == calm:
@@ -181,8 +181,8 @@ func (s *sim) leave(at string, x *slot) {
 		return
 	}
 	how := "leave"
-	// Once there has been a fault that no command injected, assume that it is still active, because histories don't
-	// record when a sleeping computer wakes.
+	// Histories don't record when a sleeping computer wakes, so treat any past hidden fault (one that no command
+	// injected) as still active.
 	isFaultFree := s.pace != overlapping && !s.is(hiddenFault) && s.faults.isHealed()
 	if isFaultFree && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
 		how = cleanLeave
@@ -224,7 +224,6 @@ func (s *sim) hang(at string) {
 	s.trackHiddenFault("the syncs of "+at+" hang", span, func() {})
 }
 
-// restartExited restarts the nodes that exited on their own.
 func (s *sim) restartExited() {
 	for _, n := range s.running() {
 		if n.Err() != nil {

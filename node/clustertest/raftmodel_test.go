@@ -50,9 +50,9 @@ type raftRequest struct {
 	answer lot.Code
 }
 
-// A vehicleState is raftModel's state. The entries and exits fields count the requests whose outcome is unknown. The
-// model applies one of them only when a later response can't be explained otherwise. Letting porcupine try every
-// position for each would make its search exponential.
+// A vehicleState is raftModel's state. Its entries and exits count requests with unknown outcomes, which the model
+// applies only when needed to explain a later response. Letting porcupine try each one at every point in the history
+// would make its search exponential.
 type vehicleState struct {
 	isIn           bool
 	entries, exits int
@@ -116,9 +116,8 @@ func (r *applyChecker) errors() []string {
 	return r.violations
 }
 
-// check verifies a batch that the named replica applied. The digest must match the other replicas', the lot must not be
-// over capacity, and changes made through a gate must come from its owner. It also updates the replica's map of gate
-// owners, and reports whether the batch bootstraps a second lot.
+// check verifies a batch that the named replica applied: digests must agree, the lot must not be over capacity, and a gate's
+// changes must come from its owner. It also updates owners, and reports whether the batch bootstraps a second lot.
 func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a event.Applied) (opensAnother bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

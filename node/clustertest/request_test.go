@@ -38,8 +38,8 @@ func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
 }
 
-// trimmedDots guesses the dot of an accepted exit that was trimmed from the log before checkSuccess could find it. It
-// returns every change that x's node made during the request, plus those it received if x went through a gate.
+// trimmedDots returns the possible dots of an accepted exit that was trimmed from the log before checkSuccess saw it.
+// These are the changes that x's node made during the request or, if x used a gate, made or received.
 func (x *request) trimmedDots() (dots []crdt.Dot) {
 	if !x.accepted() || !x.out || len(x.dots) > 0 {
 		return nil
@@ -107,8 +107,7 @@ func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
 	return dots
 }
 
-// couldRemove reports whether x could have removed the entry d. The asked argument is the start time of the request
-// that created d.
+// couldRemove reports whether x could have removed the entry d, which was requested at time asked.
 func (x *request) couldRemove(d crdt.Dot, asked time.Time) bool {
 	switch {
 	case !x.out || x.refused():

@@ -22,8 +22,8 @@ import (
 // A fact records an event that weakens the manual's guarantees, such as the loss of most Raft logs.
 type fact string
 
-// Two other documented limitations can't arise here. Every node can be found, because the --join target is up at the
-// end of each phase. And no node loses its name (see lostname_test.go), because its processes never overlap.
+// Two other documented limitations need no fact. Nodes can always find each other, because the --join target is up at
+// the end of each phase. Name conflicts (see lostname_test.go) can't occur, because a node's processes never overlap.
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
@@ -146,7 +146,7 @@ func (s *sim) confirmations(n *testNode) map[lot.Host]crdt.Version {
 }
 
 // A leaving CRDT node must not warn of data loss if a running member has confirmed receiving all its changes. crdtModel
-// checks the converse: a node that leaves peers behind may lose data only if it warned.
+// checks the converse: if a node leaves without a warning while it still has peers, no data may be lost.
 func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 	if s.pace == overlapping || !n.warnedOfLoss() {
 		return
@@ -179,8 +179,8 @@ func (s *sim) checkJoin(n *testNode) {
 	}
 }
 
-// During a burst, writers send directly to every member, so a change must reach more than eight nodes in one hop, which
-// plain gossip can't do. A relayed copy can overtake the direct one, so one such change among the last ten is enough.
+// During a burst, writers send directly to every member, whereas gossip reaches at most eight nodes in one hop. At
+// least one of the last ten changes must beat that. The rest need not, because relayed copies can overtake direct ones.
 func (s *sim) checkBusy() {
 	var recent [][]byte
 	s.running()[0].Agent.Route(func(payload []byte) bool {
@@ -200,8 +200,8 @@ func (s *sim) checkBusy() {
 	}
 }
 
-// After every step, a replica with the same version vector as the first must have the same digest. If steps run one at
-// a time, the faults in force must also match faultModel.
+// After every step, replicas whose version vectors match the first node's must also match its digest. If steps run one
+// at a time, the active faults must agree with faultModel too.
 func (s *sim) checkStep() {
 	nodes := s.running()
 	digest, seen := nodes[0].DigestAndVersion()
@@ -220,9 +220,9 @@ func (s *sim) checkStep() {
 	}
 }
 
-// A healed cluster must converge on one membership and stay that way. Unless the lot may be lost, it must also agree on
-// the lot and run each gate on exactly one node. Concurrent steps can leave nodes with different faults, so
-// checkRecovery then heals each node separately.
+// A healed cluster must reach a stable, agreed membership. Unless the lot may have been lost, replicas must also
+// converge and each gate must run on exactly one node. Concurrent steps can leave nodes with different faults, so in
+// that case each node is healed separately.
 func (s *sim) checkRecovery() {
 	since := time.Now()
 	limit := recoveryTimeout + stableFor
@@ -279,8 +279,7 @@ func wantedVoters(nodes int) int {
 }
 
 // isGroupHealthy reports whether the running nodes are ready, agree on a leader and, if no node is down, have a full
-// set of voters. It also asks each node whether it votes, because the voter list shows a dead voter's replacement
-// before that replacement is ready.
+// set of voters. The voter list includes a replacement before it is ready, so each node is also asked whether it votes.
 func (s *sim) isGroupHealthy() bool {
 	nodes := s.running()
 	want := wantedVoters(len(nodes))
@@ -326,8 +325,8 @@ func (s *sim) checkPhase() {
 	s.checkVerdict(pick(s.rand, nodes...))
 }
 
-// Under Raft, every node must accept writes again unless the lot may be lost. The history must be linearizable unless a
-// second lot was opened.
+// After recovery, every Raft node must accept writes, unless the lot may have been lost. The history must be
+// linearizable, unless a second lot was bootstrapped.
 func (s *sim) checkRaft() (violations []string) {
 	for _, n := range s.running() {
 		write := func() bool {
@@ -356,8 +355,8 @@ func (s *sim) checkRaft() (violations []string) {
 	return slices.Concat(violations, s.applied.errors(), s.answers.check())
 }
 
-// The verdict must find nothing broken, and may be inconclusive only if evidence is really missing. It must not say
-// "kept" if a member made changes and then took its history with it when it exited.
+// The verdict must find nothing broken, and may be inconclusive only if evidence is really missing. If a member made
+// changes and its history became unavailable when it exited, the verdict must not be "kept".
 func (s *sim) checkVerdict(n *testNode) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 12*time.Second)
 	defer cancel()

@@ -27,8 +27,8 @@ func (s *sim) parkResident() {
 
 func hasResident(n *testNode) bool { return n.has(resident) }
 
-// sendRequests sends requests to random nodes in the background. It returns early, so that some are still to come
-// during the next step.
+// sendRequests schedules requests to random nodes. It returns without waiting for them all, so that some arrive during
+// the next step.
 func (s *sim) sendRequests() {
 	count := pick(s.rand, 5, 10, 30)
 	span := pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
