@@ -85,8 +85,8 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 	})
 }
 
-// Under Raft, the survivors may commit a process's last requests after it dies, so its history lacks those changes. A
-// verdict must add them to that history and to no other. With the CRDT ledger, it must add nothing.
+// Under Raft, the survivors may commit a process's last requests after it dies. A verdict must add those changes to the
+// dead process's history and to no other. With the CRDT ledger, it must add nothing.
 func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 	for _, kind := range []string{"raft", replica.DefaultLedger} {
 		synctest.Test(t, func(t *testing.T) {

@@ -45,7 +45,7 @@ func handleOld[Request, Reply any](n *node, to map[string]http.Handler, path str
 }
 
 // A node running an old release must be sent the faults and heals that it missed. Its own heals must spread even if
-// they reach only one node. Old releases don't support --keep, so a --keep fault must be refused.
+// they reach only one node. Since it doesn't support --keep, its peers must refuse that flag.
 func TestNodeOfRelease(t *testing.T) {
 	inLab(t, "larry gary old", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary, old := nodes[0], nodes[1], nodes[2]
@@ -148,8 +148,8 @@ func TestNewMemberGetsTombstones(t *testing.T) {
 	})
 }
 
-// Serf may briefly list a new process as left. Once Serf corrects that, a --keep fault must record the process as
-// running, because a starting node waits only for those endpoints of a fault that are running.
+// Serf may briefly list a new process as left. Once Serf corrects that, a --keep fault must mark the process as
+// running, because a starting node waits only for endpoints marked that way.
 func TestProcessRefutesItsLeave(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")

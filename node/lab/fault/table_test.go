@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/fault"
 )
 
-// Hinders, String and Table must each handle every field of Effect. Table must preserve the field even when other
+// Fault.Hinders and Effect.String must handle every field of Effect. A Table must preserve each field, even when other
 // faults share the link.
 func TestEachFieldOfAnEffect(t *testing.T) {
 	hindering := map[string]bool{"Cut": true, "Drop": true, "Delay": true, "DropPushes": true, "Dup": false, "Jitter": false}

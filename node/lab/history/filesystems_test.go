@@ -62,9 +62,8 @@ func TestMappingRefused(t *testing.T) {
 	})
 }
 
-// checkStoppedLog writes two records, calls the stop function, and writes three more. That function must make later
-// writes cause a memory fault. The log must count the last three records as missing, and its files must still show a
-// loss after Close.
+// checkStoppedLog writes two records, calls stop to make further writes hit a memory fault, and writes three more. The
+// log must count those three as missing, and its files must still show a loss after Close.
 func checkStoppedLog(t *testing.T, dir string, stop func(*Log)) {
 	t.Helper()
 	archive := NewDir(dir, "g")

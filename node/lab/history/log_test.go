@@ -200,8 +200,8 @@ func TestDamagedSegments(t *testing.T) {
 	}
 }
 
-// Records added to a History must read back unchanged and be included in its counts. Adding them must not affect an
-// earlier copy of the Records field.
+// Records added to a History must be counted and read back unchanged. An earlier copy of its Records field must not be
+// affected.
 func TestAddedRecords(t *testing.T) {
 	l, _ := NewLog(newDir(t), larry, "crdt")
 	l.Add(samples()[0])

@@ -11,8 +11,8 @@ import (
 	"parking/node/member"
 )
 
-// Consecutive changes from one node that arrive in the same way must share a run, even if another node's changes arrive
-// in between. A change must remain findable until newer runs overwrite it in the ring buffer.
+// Arrivals are run-length encoded in a ring buffer. One node's consecutive changes that arrive the same way must share
+// a run, even when interleaved with another node's. A change must remain findable until its run is overwritten.
 func TestArrivalsKeepLatest(t *testing.T) {
 	var a arrivals
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 2}}

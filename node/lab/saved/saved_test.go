@@ -124,8 +124,8 @@ func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	}
 }
 
-// A verdict needs every change that loading a saved lot made. After a full state transfer, a replica knows only the
-// vehicles still present, so Changes must return placeholders for those that have left.
+// Loading a saved lot makes one change per vehicle, and a verdict needs them all. A full state transfer omits vehicles
+// that have since left, so Changes must return placeholders for those.
 func TestLoadedChangesAreNumbered(t *testing.T) {
 	var saved []lot.Vehicle
 	for i := range 12 {

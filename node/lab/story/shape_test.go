@@ -25,8 +25,8 @@ func (c *cluster) wantTruncationError() {
 	}
 }
 
-// An old release truncates a long fault command in its history. Write must fail unless a newer node has recorded the
-// whole fault as a shape.Shape.
+// Old releases truncate long fault commands in their histories. Writing the story must then fail, unless a newer node
+// recorded the whole fault.
 func TestLongFaultTypedAtOldNode(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -94,7 +94,7 @@ func TestIsolatedNodeGetsTimeToNoticeEveryone(t *testing.T) {
 	}
 }
 
-// If many small sides of a partition are connected only through one node, they may never converge, so the story must
+// If a partition has many small sides, connected only through one node, they may never converge. The story must then
 // omit "await converged".
 func TestBridgedPartition(t *testing.T) {
 	for _, test := range []struct {
@@ -185,8 +185,8 @@ func TestFaultNamesNodeWithoutHistory(t *testing.T) {
 	}
 }
 
-// If a --keep fault is still active when a node that it names restarts, and that node's earlier history is missing,
-// Write must fail. The story can't reproduce the fault, and omitting it would change the outcome.
+// A story can't reproduce a --keep fault on a node whose earlier history is missing. If that node restarts while the
+// fault is active, Write must fail, because omitting the fault would change the outcome.
 func TestNodeWithoutHistoryReturns(t *testing.T) {
 	for name, isHealedFirst := range map[string]bool{"behind the cut": false, "after the heal": true} {
 		t.Run(name, func(t *testing.T) {

@@ -195,7 +195,7 @@ larry> verdict
 }
 
 // A story must reproduce Raft's refusals: a minority can't write, and track_entry fails in a full lot. It must also
-// reproduce a request whose outcome was unknown, but which committed after the heal.
+// reproduce a request that reported an unknown outcome but committed after the heal.
 func TestLedgerWithMajority(t *testing.T) {
 	c := newCluster(t)
 	c.ledger = "raft"
@@ -315,8 +315,8 @@ larry> verdict
 `)
 }
 
-// The story must flag results that depend on timing, such as those of near-simultaneous commands, or the final list of
-// vehicles when a node crashes before replicating its last change.
+// The story must flag results that depend on timing. Examples are the results of near-simultaneous commands, and the
+// final vehicle list if a node crashes before replicating its last change.
 func TestMilliseconds(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)

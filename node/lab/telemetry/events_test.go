@@ -30,8 +30,8 @@ func (s scrape) changes(before scrape) scrape {
 	return grown
 }
 
-// Each event must increment exactly the expected series. The test emits every event twice. It runs in virtual time, so
-// that the measured ages of changes are exact.
+// Each bus event must increment its own Prometheus series and no others. The test uses virtual time, so that the
+// measured ages of changes are exact.
 func TestEachEventIsCounted(t *testing.T) { synctest.Test(t, testEachEvent) }
 
 func testEachEvent(t *testing.T) {
@@ -208,8 +208,8 @@ func TestEachLibraryMetricIsExported(t *testing.T) {
 	}
 }
 
-// Each field of Gauges except Known must change only the expected series. Until the node has joined, parking_ready must
-// be the only gauge.
+// Each field of Gauges except Known must affect only its own Prometheus series. Until the node has joined,
+// parking_ready must be the only gauge.
 func TestEachGaugeIsExported(t *testing.T) {
 	var now node.Gauges
 	registry := prometheus.NewRegistry()

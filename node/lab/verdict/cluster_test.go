@@ -380,8 +380,8 @@ func (w *cluster) evidence() Evidence {
 	return e
 }
 
-// check runs Judge and compares each check's worst finding with its entry in the levels map. An empty level means no
-// findings. Unlisted checks may have only Allowed findings.
+// check runs Judge and fails the test unless each named check's worst finding has the given level ("" for no findings).
+// Other checks may have only Allowed findings.
 func (w *cluster) check(levels map[string]Level) Report {
 	w.t.Helper()
 	r := Judge(w.evidence())

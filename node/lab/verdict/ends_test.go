@@ -9,8 +9,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// A node that exits on another machine takes its history with it. The verdict may then be Kept only if another node saw it
-// leave gracefully and no fault separated the two during the leave. This holds even if, like harry here, it made no changes.
+// When harry exits on another machine, its history is unavailable. Even though harry made no changes, the verdict may
+// then be Kept only if another node saw it leave gracefully, with no fault separating the two during the leave.
 //
 // Each step is recorded by larry, or by gary if it starts with "gary:". A plus sign starts a fault, a minus sign ends
 // it, and a number waits that many seconds. The word "sync" stands for history.InSync, which versions up to 0.4.0 never

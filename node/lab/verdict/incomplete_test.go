@@ -184,8 +184,8 @@ func TestAnswerBeforeSlowVerdict(t *testing.T) {
 // there are signs of network, disk or clock trouble.
 func TestDoubts(t *testing.T) {
 	const cannot, slowGary = "; the verdict cannot judge this, because ", "gary may have lacked a majority with fast links and disks"
-	// around runs f, a 30-second gap or split, and then sleeps for a minute. Node n records a peer's status, or its
-	// own, twice: the first value when the 30 seconds begin, and the second when they end.
+	// around uses f to give a gate no owner (gap) or two (split) for 30 seconds, then sleeps for a minute. Node n
+	// records the given node's status at the start and end of those 30 seconds.
 	around := func(n, about *node, first, second string, f func(wait func())) {
 		f(func() {
 			n.note(about, first)
@@ -230,8 +230,8 @@ func TestDoubts(t *testing.T) {
 	})
 }
 
-// Without a Raft quorum, a gate is allowed to have no owner. A new node that is still waiting to be admitted doesn't
-// restore the quorum, so the verdict must keep excusing the gap until the quorum is really back.
+// Without a Raft quorum, a gate may have no owner. A new node awaiting admission doesn't restore the quorum, so the
+// verdict must keep excusing the ownerless gate until the quorum is really back.
 func TestNewcomerWithoutMajority(t *testing.T) {
 	// gapAfter kills two of three voters, starts a newcomer and runs the callback. The gate stays down for another 30
 	// seconds.

@@ -35,7 +35,7 @@ func wantDetails(t *testing.T, when string, events []*Event, want bool) {
 }
 
 // Details (individual messages and the tail of the Raft log) are expensive. A node must collect them only while a reader asks
-// for them or the current slide has a Subject. Older versions always send them, so the hub must filter them out.
+// for them or a lesson's current slide has a Subject. Older nodes always send them, so the hub must drop unwanted ones.
 func TestDetailsOnlyOnDemand(t *testing.T) {
 	for _, isOld := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -51,8 +51,8 @@ func TestEffectsFromOldNodes(t *testing.T) {
 	}
 }
 
-// Old histories may abbreviate a partition as "a and 4 more", which doesn't say which links it cut. The replay must not
-// guess, but show only the links that the fault still cuts.
+// Old histories may abbreviate a partition's side as "a and 4 more", so the cut links are unknown. Rather than guess,
+// the replay must show only those that are still cut.
 func TestPastOfAbbreviatedPartition(t *testing.T) {
 	for _, want := range [][]string{nil, {"a>b", "b>a"}} {
 		var all []*Event

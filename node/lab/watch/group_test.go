@@ -73,8 +73,8 @@ func TestBusyGroup(t *testing.T) {
 	})
 }
 
-// An entry or exit that fails with lot.Unreachable or lot.Unknown must be shown as a refusal. Other failures must not,
-// because the ledger already emits a Refusal for them.
+// If an entry or exit fails with lot.Unreachable or lot.Unknown, the tracer must report a refusal. For other failures
+// it must not, because the ledger already emits one.
 func TestCommandsWithoutAnswer(t *testing.T) {
 	for _, test := range []struct {
 		code    lot.Code

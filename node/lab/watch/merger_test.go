@@ -31,8 +31,8 @@ func (m *merger) read(t *testing.T, after uint64) (ids []uint64, events []*Event
 	return ids, events
 }
 
-// Readers must get events in time order. An event that arrives after later ones were released must have its time moved
-// forward.
+// Readers must get events in time order. If an event arrives after newer ones have been delivered, the merger must
+// advance its timestamp.
 func TestMergerSorts(t *testing.T) {
 	m := testMerger()
 	for _, at := range []Millis{5, 3, 9, 4} {
@@ -192,8 +192,8 @@ func TestMergerReleasesEarly(t *testing.T) {
 	}
 }
 
-// To recognize duplicate reports, the merger must remember up to maxFaults faults. Beyond that, it must forget all
-// earlier ones, so that its memory stays bounded.
+// To recognize duplicate reports, the merger must remember up to maxFaults faults. One more must make it forget the
+// rest, so that its memory stays bounded.
 func TestMergerRemembersFaults(t *testing.T) {
 	m := testMerger()
 	learn := func(id int) (isNew bool) { return m.recordFault(FaultID(id), 2) }

@@ -192,9 +192,8 @@ func TestPastOfRestart(t *testing.T) {
 	}
 }
 
-// A reader must get the events replayed from histories, and then the live ones, all in time order. A live event that
-// predates the first live snapshot must be sorted into the replay, and appear only once. When that snapshot is evicted,
-// the replay must be dropped too.
+// Readers must get the past, replayed from histories, and then live events, all in time order. A live event older than the
+// first live snapshot must appear exactly once, within the replay. Evicting that snapshot must also drop the replay.
 func TestReadersOfPast(t *testing.T) {
 	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))

@@ -95,8 +95,8 @@ func TestHubHangsUp(t *testing.T) {
 	})
 }
 
-// If a remote clock reading falls between the request and the reply, the offset must be zero. Otherwise it must be
-// measured from the middle of that round trip.
+// A remote clock's estimated offset must be zero if its reading falls between the request and the reply. Otherwise the
+// offset must be measured from the round trip's midpoint.
 func TestClockOffset(t *testing.T) {
 	asked := time.Unix(1_800_000_000, 0)
 	answered := asked.Add(100 * time.Millisecond)

@@ -91,8 +91,8 @@ func TestLatestEntriesEqualModel(t *testing.T) {
 	}
 }
 
-// A batch must list Applied events (steps) individually, unless it has more than maxListed steps or maxChanges changes.
-// In that case it must aggregate them all into one event. The next batch must not be affected.
+// A batch must list Applied events (steps) individually. If it has more than maxListed steps or maxChanges changes, it
+// must aggregate them all into one event, without affecting the next batch.
 func TestBatchIsLimited(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	n := newTestNode("larry")
@@ -167,7 +167,7 @@ func TestBatchIsLimited(t *testing.T) {
 }
 
 // A batch must list at most maxListed commands. If it drops any, it must be marked incomplete, so that a snapshot
-// follows. Refusals beyond maxListed must instead be counted in one extra event.
+// follows. Excess refusals, by contrast, must be summarized in one extra event.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
 	c, stop := n.listen(t.Context())

@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// bench measures separately when the nodes agree on the gates' owners and when the last gate starts. Either may come
-// first, and the total recovery time must run until the later one.
+// After a failover, the nodes may agree on the gates' owners before or after the last gate starts. The total recovery
+// time must run until both have happened.
 func TestFailoverLatencies(t *testing.T) {
 	const (
 		answered = "leave until another node answers an entry"

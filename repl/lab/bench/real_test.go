@@ -193,8 +193,8 @@ func TestEveryWorkload(t *testing.T) {
 	}
 }
 
-// The requests workload must label its rate as measured at the leader under Raft, and at the first node otherwise. The
-// failover workload must report how long the gates alone took to move, which can't exceed the total recovery time.
+// The requests workload must label its rate "at the leader" under Raft, and "at the first node" otherwise. The failover
+// workload must separately report how long the gates took to move, which can't exceed the total recovery time.
 func TestRequestsAtLeader(t *testing.T) {
 	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
