@@ -68,8 +68,8 @@ func TestFaultsWithLongestNames(t *testing.T) {
 	}
 }
 
-// A Go program can inject any set of cuts and call it a partition. If the cuts don't split the nodes into sides,
-// "faults" must list them as cuts.
+// Through the Go API, any set of cuts can be labelled a partition. If they don't split the nodes into sides, "faults"
+// must list the individual cuts.
 func TestOneWayCutHasNoSides(t *testing.T) {
 	var f node.FaultState
 	f.Links = map[fault.Link]fault.Effect{{From: "a", To: "b"}: {Cut: true}}

@@ -168,8 +168,8 @@ func TestAnswersAndEventsOfFaultCommands(t *testing.T) {
 	})
 }
 
-// A partition's sides must include live nodes that the command didn't mention, and omit failed ones. This applies to
-// the answer, the event and the output of "faults".
+// Wherever a partition's sides are listed, they must include live nodes that the command didn't mention, and omit
+// failed ones.
 func TestPartitionNamesTheNodesOnAllSides(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")
@@ -275,7 +275,7 @@ func TestShortenSidesCountsTheNodesOfLongSides(t *testing.T) {
 	}
 }
 
-// When a node's process is stopped, its shell takes over the terminal. "pause" and "resume" must therefore mention
+// When a node is paused, the shell that started it takes back the terminal. "pause" and "resume" must therefore suggest
 // "fg", unless their output is piped.
 func TestPauseExplainsForeground(t *testing.T) {
 	for line, want := range map[string]string{

@@ -20,7 +20,7 @@ import (
 var exampleLot string
 
 // If two nodes load the same file concurrently, each vehicle must be restored only once. The CRDT ledger must also
-// restore conflicting entries. Other commands must then treat loaded vehicles like any others.
+// restore conflicting entries.
 func TestSaveAndLoad(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {

@@ -17,8 +17,8 @@ func TestPlainMakesOneLine(t *testing.T) {
 	checkEqual(t, "the text", Plain(errors.New("it said:\n  one\ntwo\x1b[2J")), "it said: one; two?[2J")
 }
 
-// Plain must not alter printable user input, even if it looks like a package prefix such as "node: ". An error can pass
-// through Plain three times: on the node, in a LineError and at the terminal.
+// Plain strips package prefixes such as "node: " from errors, but must not alter printable user input that resembles
+// one, even though an error can pass through Plain three times.
 func TestPlainKeepsPrintableText(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))

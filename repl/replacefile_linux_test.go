@@ -17,8 +17,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Saving through a symlink must fsync both the target's directory and the link's, which holds the backup. The save must
-// succeed even if a sync fails. fulldisk.Inject fails the test unless the system call is attempted.
+// Saving through a symlink must fsync both the target's directory and the link's, which holds the backup. If a sync
+// fails, the save must still succeed. fulldisk.Inject checks that the sync is attempted.
 func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	for name, fault := range map[string]fulldisk.Fault{
 		"sync of the file's directory":   {Calls: []string{"fsync"}, Error: "EINVAL", When: "1+", Files: []string{"real"}},
@@ -44,8 +44,8 @@ func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	}
 }
 
-// A bind-mounted file can't be replaced, so "save" must suggest mounting its directory instead. It must do so even if
-// the directory is read-only, which is common in containers and makes the save fail before the rename.
+// A bind-mounted file can't be replaced, so "save" must suggest mounting its directory instead, even if the save fails
+// before the rename because the directory is read-only, as is common in containers.
 func TestSaveToMountedFile(t *testing.T) {
 	for name, isReadOnly := range map[string]bool{"writable directory": false, "read-only directory": true} {
 		t.Run(name, func(t *testing.T) {

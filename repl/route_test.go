@@ -14,8 +14,8 @@ import (
 // TestEveryEntrance, in cmd/parking, covers node prefixes such as "gary>" for every way of entering a command. It
 // starts processes and needs the "long" build tag.
 
-// For a line such as "gary> read", the text after the prefix is sent to gary and parsed again. That must yield the same
-// command and arguments, and no further node prefix.
+// Given "gary> read", gary parses the text after the prefix again. It must find the same command and arguments, and no
+// second prefix.
 func TestRoutedTextMeansTheSame(t *testing.T) {
 	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))

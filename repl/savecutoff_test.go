@@ -37,8 +37,8 @@ func (a *terminal) mustKeepBackup(path string) {
 	}
 }
 
-// A node that restarts behind a cut is missing the lot's vehicles. Until it catches up, it must not overwrite a file
-// that holds them. It may still create and overwrite a file of its own.
+// A node that restarts during a partition comes back empty. Until it catches up, it must not overwrite a file that
+// holds the missing vehicles, but it may save repeatedly to a new file.
 func TestSaveWhileCutOff(t *testing.T) {
 	dir := t.TempDir()
 	backup := filepath.Join(dir, "lot.json")
@@ -65,8 +65,8 @@ func TestSaveWhileCutOff(t *testing.T) {
 	})
 }
 
-// A node whose --join address doesn't answer may be its cluster's last survivor, so "save" must let it overwrite a
-// saved lot. The exception is a node that started empty and has never held a vehicle.
+// If a node's --join address doesn't answer, the node may be its cluster's last survivor. "save" must therefore let it
+// overwrite a saved lot, unless it started empty and has never held a vehicle.
 func TestSaveWhileJoinIsSilent(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "lot.json")
 	withCluster(t, func(_ *testing.T, l *testCluster) {

@@ -74,8 +74,8 @@ func TestSaveKeepsFileWithMissedChanges(t *testing.T) {
 	}
 }
 
-// Two nodes take turns saving to one file, so the file may hold a change that is still in flight. "save" must wait for
-// the change rather than make a backup. The link delay is short enough to pull a lost change within catchUpTimeout.
+// When two nodes take turns saving to one file, it may hold a change that hasn't reached the saving node yet. "save" must
+// wait for the change rather than make a backup. The link delay leaves time to recover a lost push within catchUpTimeout.
 func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) {
@@ -98,8 +98,8 @@ func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	}
 }
 
-// "load" attributes entries to made-up replicas, which are the same in every cluster that loads the file. "save" must
-// not conclude that it has missed changes from those other clusters, so it must neither wait nor make a backup.
+// Clusters that load the same file get the same made-up replica IDs, so they can look like one cluster. "save" must not
+// be fooled into waiting for another cluster's changes or making a backup.
 func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "lot")
@@ -146,8 +146,8 @@ func (s *lateLot) Exec(ctx context.Context, line CommandLine, opt Options, out, 
 	return err
 }
 
-// The old file has a change that reaches the node while "save" is reading the lot. Raft's linearizable read is sure to
-// include the change. A CRDT snapshot might not, so only the CRDT ledger needs a backup.
+// The old file has a change that reaches the node while "save" is reading the lot. A CRDT snapshot might miss the
+// change, so "save" must make a backup. Under Raft it must not, because the read is linearizable.
 func TestChangeThatArrivesDuringSave(t *testing.T) {
 	old := strings.Replace(fileWith(sharedVehicle), `"spaces"`, `"seen":{"larry/01":2},"spaces"`, 1)
 	for ledger, want := range map[string][]string{"crdt": {"lot", "lot.bak"}, "raft": {"lot"}} {
@@ -168,8 +168,8 @@ func TestChangeThatArrivesDuringSave(t *testing.T) {
 	}
 }
 
-// If the changes that a node has missed replaced every vehicle, the file is newer than the node's lot and shares no
-// entry with it. The note about the backup must say both, or the file would seem merely unrelated.
+// A lagging node may find that a newer file shares no vehicle with its own lot. The note about the backup must also
+// mention the missed changes, or the file would seem merely unrelated.
 func TestNoteGivesBothReasonsForBackup(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot")
 	withCluster(t, func(t *testing.T, l *testCluster) {

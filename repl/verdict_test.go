@@ -154,8 +154,8 @@ func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	}
 }
 
-// The verdict must show the evidence for a broken promise, and omit an allowed finding that has no events. With JSON
-// output, the command's error must not add a second document.
+// The verdict must show the evidence for a broken promise, but skip a finding that breaks none and has no events. JSON
+// output must be a single document, even though the command fails.
 func TestAnswersForABrokenPromise(t *testing.T) {
 	at := time.Date(2026, 1, 2, 12, 3, 1, 0, time.UTC)
 	r := verdict.Report{Ledger: "crdt", Outcome: verdict.Broken, Reached: []string{"gary"}, Checks: []verdict.Check{
@@ -250,8 +250,8 @@ func (f forged) Stored() ([]records.Stored, error) {
 	return []records.Stored{{Host: zed, Segments: l.Segments}}, nil
 }
 
-// Under Raft, a gate can run on two nodes until a partitioned one notices that it has lost the majority. The verdict's
-// explanation must therefore mention partitions as well as pauses.
+// Under Raft, a partitioned node keeps running its gates until it notices that it has lost the majority. The verdict
+// must therefore explain that a partition, like a pause, can give a gate two owners.
 func TestRaftSplitReasonCoversPartitions(t *testing.T) {
 	split := verdict.Check{Name: "gates", Word: "split", Findings: []verdict.Finding{{Level: verdict.Allowed}}}
 

@@ -57,8 +57,8 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 	}
 }
 
-// A slow link can split an escape sequence, so the prompt must wait longer after a clearly unfinished one than after
-// bytes that could be a whole key, such as Esc.
+// A slow link can split an escape sequence. The prompt must wait longer for more input after an unfinished sequence
+// than after bytes that could be a whole key, such as Esc.
 func TestPatienceForSequences(t *testing.T) {
 	for start, isSequence := range map[string]bool{"\x1b": false, "\x1b_": false, "\x1b[": true, "\x1bO": true, "\x1b]11;rgb": true} {
 		var tokens tokenizer

@@ -107,8 +107,8 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 	}
 }
 
-// PARKING_UI normally holds the address of a node's live page, but "demo", "learn" and "compare" have a boolean --ui.
-// They must accept the variable too, and ignore an address.
+// PARKING_UI normally holds a live page's address, but --ui is a boolean in "demo", "learn" and "compare". Those
+// commands must accept a boolean in the variable, and ignore an address.
 func TestUIVariableAsSwitch(t *testing.T) {
 	for _, byDefault := range []bool{false, true} {
 		load := func(value string) (bool, error) {

@@ -210,7 +210,7 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 	}
 }
 
-// "save" won't overwrite a non-empty file unless Recognize accepts it, so Recognize must accept a damaged lot whose
+// "save" won't overwrite a non-empty file unless Recognize accepts it. A damaged lot must still be recognized if its
 // opening brace and "format" field are intact.
 func TestBeginningOfSavedLot(t *testing.T) {
 	for text, want := range map[string]bool{

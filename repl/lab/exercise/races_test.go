@@ -121,8 +121,8 @@ func TestEntryWaitsAtPausedNode(t *testing.T) {
 	}
 }
 
-// Lesson 6's exercise is to get larry declared dead while it still runs a gate. A solution must pass even if the gates
-// fail over after the second cut, before the grader can query larry.
+// Lesson 6's exercise is to get larry declared dead while it still runs a gate. A solution must pass even if larry's
+// gates fail over before the grader can query larry.
 func TestTakeoverRightAfterCut(t *testing.T) {
 	const firstCut, secondCut = "gary> link larry>gary cut", "gary> link larry>harry cut"
 	f := new(fakeNodes)

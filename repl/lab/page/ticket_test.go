@@ -70,8 +70,8 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 	})
 }
 
-// A one-time ticket is exchanged for a session cookie, which must not reveal the page's key or obtain more tickets. A
-// second use of the ticket suggests theft, so the server must revoke the cookie and close its event streams.
+// Redeeming a one-time ticket yields a session cookie, which must not give access to the page's key or to more tickets.
+// Reusing the ticket suggests theft, so the server must revoke the cookie and close its event streams.
 func TestSecondUseRevokesPass(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)

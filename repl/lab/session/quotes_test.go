@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Messages put quotes around commands, but those of release 0.5.0 didn't. unquoteCommands must remove these quotes,
-// written here as « and », and no others.
+// Release 0.5.0 didn't put quotes around commands in its messages. unquoteCommands must remove those quotes, written
+// here as « and », and no others.
 func TestUnquoteCommands(t *testing.T) {
 	now := strings.NewReplacer("«", `"`, "»", `"`)
 	old := strings.NewReplacer("«", "", "»", "")

@@ -234,8 +234,8 @@ func TestOldWordsChangeNoFact(t *testing.T) {
 	}
 }
 
-// An answer must be able to meet several expectations in an earlier release's wording. If one fails, the error must
-// quote the answer in its current wording.
+// A session may expect several lines of one answer in an earlier release's wording. If one doesn't match, the error
+// must quote the answer in its current wording.
 func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 	const answer = "kept: no promise of crdt was broken\n lost   none   the nodes have all 2 acknowledged changes\n capacity   kept   at most 2 of 9 spaces taken\n"
 	if err := checkAnswer(t, answer, "lost none 2 acknowledged changes accounted for", "capacity kept 2 of 9 at most", "kept"); err != nil {
@@ -339,8 +339,8 @@ func TestRefusalsOfRelease040(t *testing.T) {
 	}
 }
 
-// Up to 0.4.0, a refusal listed the missing voters only if the node ran with --data. Expectations from that time must
-// match whether or not they include the list.
+// Up to 0.4.0, a refusal listed the missing voters only if the node ran with --data. Old sessions must pass whether or
+// not they expect that list.
 func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 	const (
 		tooFew = "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree"

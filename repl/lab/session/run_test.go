@@ -153,7 +153,7 @@ larry> gates # all
 	}
 }
 
-// Under Raft, a command's "raft:" expectations must replace its other ones and decide whether it may fail. Under the
+// Under Raft, a command's "raft:" expectations must override its other ones, including whether it may fail. Under the
 // CRDT ledger, they must be ignored.
 func TestExpectationsUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
@@ -186,8 +186,8 @@ larry> gates
 	}
 }
 
-// A paragraph of prose may end with an alternative that starts with "raft:". Under Raft only the alternative must be
-// shown, and otherwise only the lines above it.
+// A paragraph may end with alternative text marked "raft:". The player must show that text under Raft, and the lines
+// above it otherwise.
 func TestProseUnderRaft(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = "# Title\n\n# Each side\n# goes on.\n# raft: One side\n# stops.\nstart larry\n# The end.\n"
@@ -322,8 +322,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// On a busy machine, "read" may print "no answer from" a peer that is merely slow. The player must retry if the session
-// expects "same on", but not after other mismatches.
+// On a busy machine, "read" may print "no answer from gary" when gary is merely slow. The player must retry if the
+// session expects "same on gary", but not after other mismatches.
 func TestReadWithLateDigest(t *testing.T) {
 	testkit.NeedsLong(t, "waits a second for each node to end")
 	for _, c := range []struct {

@@ -176,8 +176,8 @@ func TestClockOfRecording(t *testing.T) {
 	})
 }
 
-// "await" reports how long it took, so the screen must start it without pausing for the audience, unless the previous
-// step failed.
+// Pausing for the audience before "await" would distort the time that it reports, so the screen must skip that pause
+// unless the previous step failed.
 func TestAwaitFollowsAtOnce(t *testing.T) {
 	var waits []string
 	s := &Screen{Out: io.Discard}

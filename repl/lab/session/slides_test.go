@@ -42,8 +42,8 @@ func TestTalkInSlides(t *testing.T) {
 	}
 }
 
-// The opening "start" must move up to follow the title, so that the first slide has nodes to show. A prediction must
-// get its own slide even if it offers no choices.
+// A lesson's opening "start" step must be moved to just after the title, so that the first slide has nodes to show. A
+// prediction question must get its own slide even without choices.
 func TestLessonInSlides(t *testing.T) {
 	l, err := parseLesson("01.md", []byte("# 1. Title\n\nOne.\n\nTwo:\n\n- three\n\n> **Predict.** Four?\n\n```parking\n# Five.\nstart a\na> read\n```\n\n"+
 		"> **Result.** Six.\n\n## Seven\n\nEight.\n\n```parking\n# Nine.\na> spaces\n```\n\nTen.\n"))

@@ -52,7 +52,7 @@ func TestArrowBeginsAtSender(t *testing.T) {
 	})
 }
 
-// If a push to harry is dropped, "spread" must not count it as a copy that harry received, and harry must not forward it.
+// If a push to harry is dropped, "spread" must not count it as received, and harry must not forward it.
 func TestLostPushIsNoCopy(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want("larry> link larry>harry drop pushes", "ok")

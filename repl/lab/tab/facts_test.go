@@ -97,8 +97,8 @@ func (all facts) refute(line string) bool {
 	})
 }
 
-// changeOneFact yields variants of line with one fact altered, along with that fact's kind. It yields each variant
-// twice: as a whole line, and as just the altered fact and the word before it.
+// changeOneFact yields variants of line with one fact altered, along with that fact's kind. Each variant comes twice:
+// in full, and trimmed to that fact and the preceding word.
 func changeOneFact(line string) iter.Seq2[string, string] {
 	line = strings.Join(strings.Fields(line), " ")
 	return func(yield func(kind, changed string) bool) {

@@ -28,9 +28,8 @@ import (
 
 var faultSeeds = flag.Int("faults.seeds", 0, "number of seeds for TestFaultsAgree, with up to 30 nodes (0: a few small ones)")
 
-// The test injects and heals random faults among nodes with awkward names. Replaying the story must reproduce those
-// faults, and a live page opened afterwards must show the cuts and delays in its history. A vehicle entered after each
-// step is the checkpoint for comparing links.
+// After random faults among awkwardly named nodes, replaying the story must reproduce the faults, and a newly opened live
+// page must show the past cuts and delays. A vehicle enters after each step, marking the moment at which links are compared.
 func TestFaultsAgree(t *testing.T) {
 	t.Parallel()
 	seeds, maxSize := 10, 8
