@@ -8,8 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A Lot that has all its causal dependencies must list the same vehicles as the reference model, even if messages are lost,
-// duplicated or reordered. The exhaustive search runs first, because its counterexamples are shorter and easier to read.
+// A Lot must list the same vehicles as the reference model, even if messages are lost, duplicated or reordered. They
+// may differ while the Lot has a change but not its causal predecessors. The exhaustive search runs first, because its
+// counterexamples are shorter.
 func TestLot(t *testing.T) {
 	if story := cmp.Or(search(5, "larry", "gary"), search(4, "larry", "gary", "harry")); story != "" {
 		t.Fatal("this story breaks the lot:\n" + story)

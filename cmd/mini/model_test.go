@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// A model is a naive add-wins set, the reference that Lot is checked against. It holds a replica's changes, each with
-// all the changes that its author had seen at the time.
+// A model is a naive add-wins set, the reference that Lot is checked against. It stores each of a replica's changes
+// together with its causal history.
 type model map[Dot]modelChange
 
 type modelChange struct {
@@ -15,8 +15,7 @@ type modelChange struct {
 	hadSeen model
 }
 
-// plates returns the parked vehicles. A vehicle is parked if it has an entry that no causally later change to its plate
-// supersedes.
+// plates returns the parked vehicles: those with an entry that no causally later entry or exit has superseded.
 func (m model) plates() (plates []string) {
 	for dot, entry := range m {
 		isInside := !entry.IsExit

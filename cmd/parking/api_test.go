@@ -19,13 +19,12 @@ import (
 // offered lists the packages that make up the public Go API.
 var offered = []string{"lot", "lot/crdt", "gates", "node", "node/core", "node/cookie", "node/member"}
 
-// pinned lists packages that are only partly public. Programs import them to fill in a node.Config or name a result
-// type, so their import paths must not change. Nor may the names of types that the public API exposes. Everything else
-// in them may change.
+// pinned lists packages that are only partly public: programs import them to fill in a node.Config or name a result type.
+// Their import paths must not change, and types that the public API exposes must keep their names. The rest may change.
 var pinned = []string{"node/event", "node/disk", "node/lab/fault", "node/lab/history", "node/lab/verdict", "node/lab/watch"}
 
-// needed lists other names in the pinned packages that must not change. Programs use them, although the public API
-// doesn't expose them.
+// needed lists names in the pinned packages that aren't reachable from the public API. Programs use them anyway, so
+// they must not change.
 var needed = []string{"event.On", "disk.Dir", "disk.OpenDir", "disk.Memory", "history.Dir", "history.NewDir", "history.Memory"}
 
 var writeAPI = flag.String("write-api", "", "write the present Go API to testdata/api/`RELEASE`.txt")

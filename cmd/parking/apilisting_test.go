@@ -48,8 +48,8 @@ func loadPackages(t *testing.T) (offeredPackages, pinnedPackages []*types.Packag
 	return load(offered), load(pinned)
 }
 
-// listAPI lists the offered packages' exported names, and every type in this module that is reachable from them. For
-// pinned packages, it lists only the reachable types, their constants and the names in [needed].
+// listAPI lists the public (offered) packages' exported names, and every type in this module that is reachable from them. For
+// the partly public (pinned) packages, it lists only the reachable types, their constants and the names in [needed].
 func listAPI(offered, pinned []*types.Package) listing {
 	l := make(listing)
 	for _, p := range offered {

@@ -224,9 +224,8 @@ func (h tmuxHost) mustTmux(args ...string) string {
 	return out
 }
 
-// checkNodesOfLab checks that userConfig hasn't broken the lab in the given tmux window. The window must hold only
-// larry's and gary's panes, keys must go to one pane at a time, and variables set in tmux must not reach the nodes,
-// even after a restart. It finishes by quitting both nodes.
+// checkNodesOfLab checks that the tmux options in userConfig haven't added panes to the lab's window or sent keys to several
+// panes at once. Variables set in tmux must not reach the nodes, even after a restart. It finishes by quitting both nodes.
 func (h tmuxHost) checkNodesOfLab(window string) {
 	h.t.Helper()
 	larry, gary := window+".1", window+".2"
@@ -245,8 +244,8 @@ func (h tmuxHost) checkNodesOfLab(window string) {
 	}
 }
 
-// When a lab starts its own tmux server, that server must use the user's prefix key and colours. It must survive a
-// detach and exit when the last node quits, even though tmux.conf says otherwise.
+// When a lab starts its own tmux server, it must take the prefix key and colours from the user's tmux.conf. Despite
+// that file's other options, the server must survive a detach and exit with the last node.
 func TestLabWithUserConfig(t *testing.T) {
 	h := newTmuxHost(t)
 	h.writeConfig(userConfig + "set -g destroy-unattached on\nset -s exit-unattached on\nset-hook -g client-detached kill-server\n")

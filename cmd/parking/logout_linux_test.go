@@ -10,8 +10,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Logging out can delete the runtime directory while a node is running, and "parking attach" must still say that the
-// node is running. If a new node takes its name, both nodes must warn, and the old one must become reachable again when
+// Logging out can delete a running node's runtime directory. "parking attach" must still report that the node is
+// running. If a new node then takes the same name, both must warn, and the old node must become reachable again when
 // the new one exits.
 func TestNodeAfterLogout(t *testing.T) {
 	h := newHost(t, "PARKING_UI=off")

@@ -63,8 +63,8 @@ func TestPagerReadsKeys(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// The first lines of long output matter most, but they scroll away or are cleared by the pager, so they must be printed
-// again before the next prompt.
+// The prompt must repeat the first lines of long output. They matter most, but would otherwise scroll away or be
+// cleared by the pager.
 func TestStartOfLongAnswerStaysVisible(t *testing.T) {
 	for _, c := range []struct{ name, pager, wantScreen string }{
 		{"with a pager", "cat >/dev/null", `^crdt on larry .* 30 of 100 taken$\s+PLATE .*^ CAR\d+ .*^ \.\.\. and 15 more lines$\s+larry> $`},

@@ -45,8 +45,8 @@ func TestDumbTerminal(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// A syntax error must be wrapped to the window's width, even if it is the very first command. With TERM=dumb other
-// output isn't wrapped, and the error must not turn wrapping on for the next command.
+// A syntax error must be wrapped to the window's width, even if no command has run yet. With TERM=dumb, ordinary output
+// isn't wrapped, and that must still hold after such an error.
 func TestTypoWrapsOnlyItsOwnError(t *testing.T) {
 	const typo = "track_entry \"unclosed quote\r"
 	for _, term := range []string{"xterm", "dumb"} {
@@ -78,8 +78,8 @@ func TestPromptWithoutDeadlines(t *testing.T) {
 	larry.expectExit(0)
 }
 
-// The prompt must work where /dev/tty can't be polled, as on macOS. To simulate that on Linux, the test mounts a
-// regular file over /dev/tty. Line editing must still work, unless a mount also hides the terminal's own device file.
+// The prompt must work where /dev/tty can't be polled, as on macOS. Linux can't poll regular files, so the test mounts
+// one over /dev/tty. Line editing must still work, unless the terminal's real device is hidden too.
 func TestTerminalWithoutPolling(t *testing.T) {
 	testkit.NeedsCommand(t, "the right to mount a file",
 		exec.Command("unshare", "--map-root-user", "--mount", "mount", "--bind", "plain_test.go", "/dev/tty"))

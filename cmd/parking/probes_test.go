@@ -49,8 +49,7 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// A node must not be ready while none of its --join addresses responds, but contact with any other node is enough to
-// make it ready.
+// A node whose --join addresses don't respond must not report ready until it has made contact with some other node.
 func TestProbesWithoutPeers(t *testing.T) {
 	h := newHost(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but never responds

@@ -65,8 +65,8 @@ func TestQuitBehindCut(t *testing.T) {
 	gary.expectExit(0)
 }
 
-// During a partition, gary sees larry as failed whether or not larry is running. On quitting, gary must claim to be the
-// last node only if larry's copy of the lot is really gone.
+// During a partition, gary sees larry as failed whether or not larry is running. When gary quits, it must warn that it
+// is the last node only if larry's copy of the lot is really gone.
 func TestQuitAloneBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -101,8 +101,8 @@ func TestQuitAloneBehindCut(t *testing.T) {
 	}
 }
 
-// Under Raft, a restarted voter keeps its name but loses its log. When an isolated gary quits, it must warn that it is
-// the last node if both other voters have restarted, but not if one still holds the lot.
+// Under Raft, a restarted voter keeps its name but loses its log. If gary quits while cut off from two such voters, it
+// must warn that it is the last node. It must not warn if another voter still holds the lot.
 func TestQuitBehindCutWithLostVoters(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for name, lost := range map[string][]string{"one killed": {"harry"}, "two restarted": {"harry", "larry"}} {

@@ -39,8 +39,8 @@ var entrances = []struct {
 	{"tab", clusterPage, openTab, "-larry", true},
 }
 
-// An outcome is the expected result of a line. The output must match the pattern in the seen field. The fate field
-// lists the affected nodes: "-gary" if gary exits, "+gary" if it starts or restarts.
+// An outcome is the expected result of a command line. The seen field is a pattern for its output, and fate lists the
+// affected nodes: "-gary" if gary exits, "+gary" if it starts or restarts.
 type outcome struct{ seen, fate string }
 
 const asEntrance = "?" // a placeholder fate, replaced by each entrance's quit field

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// A script that happens to listen on its own --join address must not mistake itself for the node it meant to join. In
-// this test, larry gets that address by reusing its previous port. On a real network, a script gets it by taking the
-// default port, 7946, when that port is free.
+// A script runs its own node, which may happen to listen on the --join address. It must not mistake itself for the node
+// it meant to join. Here larry gets that address by reusing its previous port; on a real network, a script gets it by
+// taking the default port, 7946, if that is free.
 func TestScriptDoesNotJoinItself(t *testing.T) {
 	h := newHost(t)
 	own, other := "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
@@ -59,8 +59,8 @@ func TestScriptReportsMissingJoinNode(t *testing.T) {
 	check("beside a neighbour", 1, "--join", own)
 }
 
-// A script must not overwrite an existing backup while the --join node is down, because the script's own --data is only
-// as fresh as its last run.
+// While the --join node is down, a script must not overwrite an existing backup, because its own --data directory
+// hasn't been updated since it last ran.
 func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
 	h := newHost(t)
 	own := "127.0.0.1:" + freePort(t)

@@ -94,8 +94,8 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	gary.expectAnswer("larry> status", "^error: the larry on this computer is not a member of this lot; ")
 }
 
-// If no node is named, "parking ui" and "parking story" must fail rather than choose between several lots. For "ui",
-// only lots with a live page count.
+// If no node is named, "parking ui" and "parking story" must fail rather than choose between several lots. "parking ui"
+// must ignore lots that have no live page.
 func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	h := newHost(t)
 	h.start("larry", "--cookie", "first", "--ui", "127.0.0.1:0")

@@ -12,8 +12,9 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Errors must quote the user's input verbatim. The inputs are package names, because code that strips prefixes such as
-// "node: " from errors could strip those too. Apart from the name, each error must equal the error for a nonsense word.
+// Errors must quote the user's input verbatim. Code that strips prefixes such as "node: " from errors could also mangle
+// the input, so the test uses package names as input. Each must produce the same error as a nonsense word, apart from
+// the word itself.
 func TestErrorsKeepTheUsersWords(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

@@ -160,7 +160,6 @@ func values(t *testing.T, text string) map[string]any {
 	return v
 }
 
-// The chart must pass "helm lint --strict".
 func TestLint(t *testing.T) {
 	for name, values := range valueFiles(t) {
 		t.Run(name, func(t *testing.T) {

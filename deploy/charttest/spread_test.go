@@ -34,9 +34,9 @@ const (
 	defaultSpread = `{topologySpreadConstraints: [` + byHostname + `], affinity: {` + preferOtherZones + `}}`
 )
 
-// On a cluster without zones, the default zone constraint would disable the hostname constraint, so the chart uses an
-// anti-affinity for zones instead. It must do so only if the user has neither changed the constraints nor set a
-// podAntiAffinity.
+// The chart must replace the default zone spread constraint with an anti-affinity, because on a cluster without zones
+// that constraint would also stop pods being spread across hosts. It must not do so if the user has changed the
+// constraints or set a podAntiAffinity.
 func TestSpread(t *testing.T) {
 	for _, test := range []struct {
 		name   string

@@ -81,8 +81,8 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 }
 
 // If a user reinstalls over a Raft lot's volumes but forgets "ledger: raft", no pod becomes ready, so an upgrade must
-// be allowed to correct the ledger setting. Once a pod is ready, the change must be refused. So must a new gossip port,
-// with advice on how to keep the lot.
+// be allowed to correct the setting. Once a pod is ready, the chart must refuse to change the ledger or the gossip
+// port. The error for the port must explain how to keep the lot.
 func TestCorrectionOfLedger(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", values: values(t, `persistence: {enabled: true}`), cluster: config}.objects(t)...)

@@ -58,8 +58,8 @@ func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	return dial(t, path), stop
 }
 
-// Exec must pass every field of repl.Options except Events to the node, and Watch every field except Document. An
-// oversized Width or Ack must be clamped.
+// The fields of repl.Options must reach the node, except that Exec needn't send Events and Watch needn't send Document.
+// An oversized Width or Ack must be clamped.
 func TestEachOptionReachesNode(t *testing.T) {
 	var got repl.Options
 	s := &scriptedSession{
@@ -213,8 +213,8 @@ func TestCommandsWhileNodeLeaves(t *testing.T) {
 	}
 }
 
-// Whenever the node ends an event stream, the client's error must match ErrGone. Unless the stream ended with an
-// unexpected error, it must also match ErrLeaving.
+// When the node ends an event stream normally, the client's error must match both ErrGone and ErrLeaving. After an
+// unexpected error, it must match only ErrGone.
 func TestErrorsOfEvents(t *testing.T) {
 	var result error
 	s := &scriptedSession{watch: func(context.Context, repl.Options, func(string)) error { return result }}

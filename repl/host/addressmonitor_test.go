@@ -65,8 +65,8 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 // getsOtherAddress is a newAddr callback for a node without --bind, which gets the host's new address when it restarts.
 func getsOtherAddress(*movingHost) netip.Addr { return netip.MustParseAddr("10.9.9.9") }
 
-// A service that loses its address must keep running if a restart wouldn't get it a usable one. It must report that it
-// isn't ready, and log the loss and the recovery once each.
+// If a service loses its IP address and a restart wouldn't find a usable one, it must keep running and report that it
+// isn't ready. It must log the loss and the recovery once each.
 func TestLostAddress(t *testing.T) {
 	for name, newAddr := range map[string]func(*movingHost) netip.Addr{
 		"a given address":  func(q *movingHost) netip.Addr { return q.ip },
@@ -170,8 +170,8 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 	}
 }
 
-// The "load" command can resurrect vehicles that have left. After a node loses its address, it must therefore suggest
-// "load" only if a restart could lose vehicles, and then with a caveat.
+// A node that loses its address advises the user to restart it. The "load" command can resurrect vehicles that have
+// left, so the advice must include it only if restarting could lose vehicles, and then with a caveat.
 func TestAdviceAfterLostAddress(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// Even when idle connections reach the server's limit, they must not block health probes or cause a slow request to be
-// dropped.
+// Idle clients must not block health probes or get a slow request dropped, even if they reach the server's connection limit.
 func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 	for _, c := range []struct{ name, request string }{
 		{"clients after one request", "GET /livez HTTP/1.1\r\nHost: larry\r\n\r\n"},
@@ -79,8 +78,8 @@ func TestIdleClientsDoNotBlockProbes(t *testing.T) {
 				}
 			}
 			close(goOn)
-			// /long may fail in the half-request case. If net/http reports those connections as active, the server has
-			// no idle one to evict and closes the oldest request instead.
+			// /long may fail when the other clients send half a request. If net/http counts their connections as
+			// active, the server has no idle one to evict, so it drops the oldest request, which is /long.
 			if err := <-long; err != nil && c.request != "GET /livez HT" {
 				t.Error(err)
 			}

@@ -29,9 +29,9 @@ var (
 	harrysFallback = storedLot{name: "harry", cluster: "ours", isFallback: true}
 )
 
-// RunUnderFreeName must try the next name if a name is taken or its stored lot can't be opened. It must fail rather
-// than start an empty lot in place of a damaged one, though it may join a cluster instead. A script must also fail if
-// the default name's lot is foreign.
+// RunUnderFreeName must try the next name if one is taken or its stored lot can't be opened. After skipping a damaged
+// lot it may join a cluster, but must not start an empty lot. A script must fail if the lot stored under the default
+// name belongs to another cluster.
 func TestFreeNameRetries(t *testing.T) {
 	errOther := errors.New("something else")
 	errLot := refusedLotError{errors.New("bad lot")}

@@ -54,8 +54,8 @@ func TestEntryDuringRotation(t *testing.T) {
 	}
 }
 
-// A node started without XDG_RUNTIME_DIR registers in the default runtime directory. If the user has that variable set,
-// FindNode must fail with an error that explains how to reach the node.
+// A node started without XDG_RUNTIME_DIR registers in the default runtime directory, so a user who has that variable
+// set looks in the wrong place. FindNode's error must explain how to reach the node.
 func TestNodeInDefaultDirectory(t *testing.T) {
 	dir, err := discover.RuntimeDir("", "")
 	testkit.Needs(t, "the default runtime directory", err)

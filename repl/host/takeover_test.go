@@ -244,8 +244,8 @@ func TestNodeReturnsWithAnySpelling(t *testing.T) {
 	}
 }
 
-// A node that restarts before its page is taken over must still recover the page's key, and remove the record for its
-// previous address.
+// A node that restarts on another address before its page is taken over must still recover the page's key, and delete
+// the old failover record.
 func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -269,8 +269,8 @@ func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	}
 }
 
-// A node that restarts immediately must reclaim its page's port, even if another node has just bound it and not yet
-// updated the page's record.
+// A node that restarts immediately must reclaim its page's port, even if another node is midway through a takeover and
+// has bound the port but not yet recorded that.
 func TestNodeReturnsDuringTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
@@ -294,8 +294,8 @@ func TestNodeReturnsDuringTakeover(t *testing.T) {
 	_ = l.Close()
 }
 
-// A node that took over a page must keep it if a starting node wants the same port on an address that doesn't conflict,
-// or that can't be bound anyway.
+// A node that took over a page must keep it when a starting node asks for the same port, if their addresses don't
+// conflict or the newcomer can't bind its address anyway.
 func TestStandInStays(t *testing.T) {
 	for _, c := range []struct{ standIn, node string }{{"0.0.0.0", "192.0.2.77"}, {"::1", "127.0.0.1"}} {
 		t.Run(c.standIn, func(t *testing.T) {
@@ -333,8 +333,8 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 	}
 }
 
-// A node must ignore another cluster's page records, and must not delete a record just because another program holds
-// its port. Once a whole cluster has stopped, the next node to start must delete the cluster's leftover records.
+// A node must ignore another cluster's failover records, and must not delete a record just because another program
+// holds the page's port. Once a whole cluster has stopped, the next node to start must delete its leftover records.
 func TestOtherRecords(t *testing.T) {
 	k := newKeeperTest(t)
 	old, endOld := k.start("old", "parking")
