@@ -25,8 +25,8 @@ func TestChainDeliveredBackwardsKeepsItsLastValue(t *testing.T) {
 	})
 }
 
-// Three replicas each make one mutation, which supersedes only the one before it. The lot must end up empty in any
-// delivery order, even though the final exit doesn't supersede the first entry directly.
+// Three replicas record an entry, a second entry and an exit for one vehicle, each superseding only the previous mutation.
+// The lot must end up empty in any delivery order, even though the exit doesn't supersede the first entry directly.
 func TestChainOverReplicasDeliveredBackwardsLeavesNothing(t *testing.T) {
 	a, b, c := doc(curly), doc(larry), doc(moe)
 	s1 := a.Enter(t0, "ABC", 1)

@@ -97,8 +97,8 @@ func TestPackFillsDeltasUpToItsLimit(t *testing.T) {
 	}
 }
 
-// The number of replicas in a delta is encoded as a varint, which grows by a byte at 32 replicas and again at 4096. Around
-// those boundaries, Pack must not exceed its limit, or leave out a mutation that would fit with two bytes to spare.
+// A delta's replica count is a varint, which grows by a byte at 32 replicas and again at 4096. Near those boundaries,
+// Pack must respect its size limit, yet still include a mutation that fits with two bytes to spare.
 func TestPackWithManyReplicas(t *testing.T) {
 	var ms []Mutation
 	for i := range 4200 {

@@ -79,8 +79,8 @@ func TestEarlyRemovalPreventsAValueFromAState(t *testing.T) {
 	verify(t, b, modelOf(enter, exit))
 }
 
-// If an exit arrives before its entry, the document keeps the entry's dot as an early removal. It must discard that
-// record on joining a state whose version includes the dot, even though the entry itself never arrives.
+// If an exit arrives before its entry, the document remembers the entry's dot as an early removal. Joining a state that
+// has seen the entry must clear that record, even though the entry itself never arrives.
 func TestEarlyRemovalEndsWhenAStateHasItsDot(t *testing.T) {
 	a := doc(curly)
 	enter := a.Enter(t0, "ABC", 1)

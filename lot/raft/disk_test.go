@@ -206,8 +206,8 @@ func TestVoterWithDiskIsReplacedLate(t *testing.T) {
 	})
 }
 
-// If users have written both to the running group and to the one on a process's disk, the process must stop with
-// ErrOtherGroup, without disturbing the running group.
+// A process may restart with the disk of an old group while a new one is running. If users have written to both, it
+// must stop with ErrOtherGroup and leave the new group working.
 func TestDiskOfOtherGroup(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {
 		w.startGroup(3)
@@ -249,8 +249,8 @@ func TestUnchangedDiskOfOtherGroup(t *testing.T) {
 	})
 }
 
-// A process that was down during all its group's writes sees the group as unused. It must still not switch to another
-// group, because a peer that has those writes needs its vote.
+// If a process was down for all of its group's writes, the group looks unused to it. Even so, it must not switch
+// groups, because a peer that has those writes needs its vote.
 func TestUnchangedDiskOfChangedGroup(t *testing.T) {
 	playWithDisks(t, 10, func(w *world) {
 		w.startGroup(3)

@@ -113,8 +113,8 @@ func TestPeerWithIDOfLeader(t *testing.T) {
 	}
 }
 
-// If a group's founder pauses while promoting a second voter, that voter may give up and leave. After resuming, the
-// founder must not wait for it forever.
+// If a group's founder is paused while promoting a second voter, that voter may give up and leave. Once resumed, the
+// founder must not wait forever for the missing voter.
 func TestFounderPauses(t *testing.T) {
 	play(t, 60, func(w *world) {
 		var founder *proc
@@ -201,8 +201,8 @@ func TestFounderAloneRefuses(t *testing.T) {
 	w.runUntil(5*time.Second, "one group of all", w.isOneGroup)
 }
 
-// A rolling restart kills the next process as soon as the newest one reports canTolerateFailure. The group must keep
-// accepting writes, so by then it must not depend on a dead process's vote.
+// In a rolling restart, each process is killed as soon as the previous one's replacement reports that this is safe
+// (canTolerateFailure). The group must keep accepting writes rather than wait for a dead process's vote.
 func TestReplaceEachProcess(t *testing.T) {
 	play(t, 40, func(w *world) {
 		w.startGroup(3)

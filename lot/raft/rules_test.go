@@ -138,8 +138,8 @@ func TestTimesGrowWithRoundTrip(t *testing.T) {
 	}
 }
 
-// A request may wait only if the group might soon be able to answer it. Otherwise it must fail immediately. In both
-// cases, the error must give the reason.
+// A request must fail immediately unless the group might soon be able to answer it. Whether it fails immediately or
+// times out, the error must say why.
 func TestLimitOfRequests(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	three, lost := configuration{voters: []ID{1, 2, 3}}, now.Add(-newLeaderTimeout-1)
@@ -240,9 +240,11 @@ func TestWhoFoundsGroup(t *testing.T) {
 	}
 }
 
-// A member must leave its group if the group has dissolved or too many voters have left. If the group has never had two
-// voters, the member must also leave when the founder dies, or on meeting a group that is older or in use. When an
-// established group is superseded, a member must stay unless its log is empty.
+// Once a group has had two voters, it may hold writes, so a member must stay unless the group dissolves or too many
+// voters leave. A member with an empty log must also leave if another group outranks its own.
+//
+// Before the group has had two voters, a member must leave if the founder dies, or if it meets a group that is older or
+// in use.
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)
@@ -278,8 +280,8 @@ func TestWhoLeavesGroup(t *testing.T) {
 	}
 }
 
-// A process that leaves its group takes a new ID and reports the old one as Former. The remaining members must remember
-// that the voter left, even after a second change of ID overwrites Former.
+// A voter that leaves its group takes a new ID and reports the old one in Peer.Former. The remaining members must
+// remember that it left, even if it changes ID again and overwrites that field.
 func TestVoterLeavesTwice(t *testing.T) {
 	m := GroupMember{id: 1, membership: membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
@@ -289,8 +291,8 @@ func TestVoterLeavesTwice(t *testing.T) {
 	}
 }
 
-// A process reports its former ID so that others can tell that a voter has left. If it then leaves a second group
-// without storing any entries, it was never a voter there, so it must keep reporting the first ID.
+// A voter that leaves its group reports its former ID so that the others can tell that it has gone. It must keep reporting
+// that ID if it joins and leaves a second group without storing any entries, since it was never a voter there.
 func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	m := New(Config{Rand: rand.New(rand.NewPCG(1, 2))}, time.Unix(1e9, 0))
 	voter := m.id

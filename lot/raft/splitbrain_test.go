@@ -89,8 +89,8 @@ func TestLargerSideGoesOn(t *testing.T) {
 	})
 }
 
-// open mimics the bootstrap of a new lot. Whenever p leads a group that hasn't applied any batch yet, p submits
-// "!open", which doesn't count as a user's change.
+// open mimics the creation of a lot. Whenever p leads a group that has yet to apply its first batch, p submits "!open",
+// which doesn't count as a user's write.
 func (w *world) open(p *proc) {
 	if p.leader == p.id && p.milestones.isEstablished && !p.milestones.hasAppliedBatch {
 		w.step(p, Input{Writes: []*Write{{Command: []byte("!open"), Answer: func(any, error) {}}}})
@@ -114,8 +114,8 @@ func TestYoungerGroupDissolves(t *testing.T) {
 	})
 }
 
-// A leader that meets an older group proposes to dissolve its own, unless it has applied a user's write. If such a
-// write is already in the log but not yet applied, the write must succeed and cancel the dissolution.
+// A leader that meets an older group proposes dissolving its own, provided that it hasn't applied a user's write. If a
+// write is still waiting in the log, it must succeed and the group must survive.
 func TestChangeWhileGroupDissolves(t *testing.T) {
 	play(t, 10, func(w *world) {
 		w.startGroup(3)

@@ -19,8 +19,8 @@ import (
 	"parking/node/member"
 )
 
-// The group must stay available as each node in turn dies or leaves and is restarted, and each new process must receive every
-// vehicle. The survivors must announce a new leader once if the stopped node was the leader, and otherwise not at all.
+// The nodes take turns to die or leave and then restart. The group must stay available, and each new process must
+// receive every vehicle. The survivors must announce a new leader only if the old one stopped, and then exactly once.
 func TestNodesRestartAgainAndAgain(t *testing.T) {
 	inGroup(t, func(t *testing.T, g *group) {
 		all := []string{"gary", "harry", "larry"}
@@ -207,8 +207,8 @@ func TestLoadManyVehicles(t *testing.T) {
 	})
 }
 
-// Under Raft, only the log may change a replica. Merge must therefore wait for the log to deliver the changes in a
-// gate's reply, and fail with lot.Unknown if they never arrive. The test also checks that CatchUp emits a Read event.
+// Under Raft, only the log may change a replica. Given the changes in a gate's reply, Merge must therefore wait for the
+// log to deliver them, and fail with lot.Unknown if it never does.
 func TestMergeWaitsForLog(t *testing.T) {
 	withGroup(t, func(t *testing.T, _ *simnet.Network, nodes []*groupNode, _ func()) {
 		for i := range 5 {
@@ -312,8 +312,8 @@ func TestTwoLots(t *testing.T) {
 	}
 }
 
-// A member that has never answered might already belong to a Raft group. The other nodes must not bootstrap a second
-// group until they know that the member is dead. It is not enough for Serf to list it as failed.
+// A member that has never answered might already belong to a Raft group, so the other nodes must not bootstrap one
+// until they know that it is dead. It is not enough for Serf to list it as failed.
 func TestNoGroupBesideUnheardMember(t *testing.T) {
 	for _, status := range []member.Status{member.Alive, member.Failed} {
 		inGroup(t, func(t *testing.T, g *group) {

@@ -21,8 +21,8 @@ func TestErrorNamesSlowLink(t *testing.T) {
 	}
 }
 
-// The error for a missing quorum must count both the old and the new voters during joint consensus. It must not say
-// that there are too few nodes when a majority is reachable.
+// During joint consensus, the error that explains a missing quorum must count both old and new voters. If a majority is
+// reachable, it must not blame a shortage of nodes.
 func TestRefusalCountsVoters(t *testing.T) {
 	l := &Ledger{Config: Config{Self: lot.Host{Node: "larry"}}, loop: new(raft.Loop)}
 	l.transport = newTransport(l.Config)

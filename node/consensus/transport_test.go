@@ -12,8 +12,8 @@ import (
 	"parking/node/event/news"
 )
 
-// When any field of a peer's self-description changes, storeDescription must store it and return the list of live
-// peers. This applies even if that peer isn't listed as alive yet.
+// Nodes send each other self-descriptions (raft.Peer). If any field changes, storeDescription must store the update and
+// return the live peers, even if the sender isn't listed as alive yet.
 func TestEachFieldOfDescription(t *testing.T) {
 	for _, isAlive := range []bool{true, false} {
 		n := newTransport(Config{})
@@ -70,8 +70,8 @@ func TestEachFieldOfDescription(t *testing.T) {
 	}
 }
 
-// A member's self-description can arrive after the member has died. The member must still count as exited, unless it
-// has a disk from which it could have restarted.
+// A message that arrives after its sender has exited must not mark the sender as running again, unless it has a disk
+// and so could have restarted.
 func TestDescriptionOfEndedMember(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
 		n := newTransport(Config{})
@@ -100,8 +100,8 @@ func TestEachFieldOfFrame(t *testing.T) {
 	}
 }
 
-// If a node can see several other established Raft groups, it must point the user to a peer in the oldest one, and
-// always to the same peer.
+// If a node sees several other established Raft groups, it must refer the user to a peer in the oldest one, and choose
+// that peer deterministically.
 func TestKeeperHasOldestLot(t *testing.T) {
 	n := newTransport(Config{})
 	if got := n.peerInOtherGroup(); got != "" {

@@ -25,7 +25,8 @@ func found(l *Store, gates, spaces int) {
 	}})
 }
 
-// Applied events must carry the details of each change, both on the node that made the change and on a node that merged it.
+// An Applied event must describe each change, including its ID, kind and what it supersedes, whether the node made the
+// change or merged it.
 func TestEachFieldOfChangeIsAnnounced(t *testing.T) {
 	larry, larrys := newTestLedger("larry")
 	gary, garys := newTestLedger("gary")

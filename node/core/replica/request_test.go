@@ -145,8 +145,8 @@ func TestRequestsEqualModel(t *testing.T) {
 	}
 }
 
-// A request for one vehicle must emit one Applied event if it succeeds, or one Refusal if it fails. Both must show
-// whether the user was local or remote. A refused request for several vehicles must not emit a Refusal.
+// A request for one vehicle must emit one Applied event on success, or one Refusal on failure. Either event must show
+// whether the user was local or remote. Requests for several vehicles must not emit a Refusal.
 func TestRequestsAreAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
 	found(l, 12, 1)

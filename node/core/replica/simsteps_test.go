@@ -180,8 +180,8 @@ func (w *simWorld) addMutation(r *simReplica, m crdt.Mutation) int32 {
 	return id
 }
 
-// makeChain makes several mutations of one plate, usually passing each to a random replica, which makes the next. It
-// then delivers them all to one replica in reverse order.
+// makeChain makes a series of mutations to one plate. Usually a random replica receives each mutation and makes the
+// next. Finally, one replica receives the whole series in reverse order.
 func (w *simWorld) makeChain(r *simReplica) {
 	p := w.plate()
 	var ids []int32

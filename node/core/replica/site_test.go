@@ -11,8 +11,8 @@ import (
 	"parking/node/event"
 )
 
-// When a setting is written concurrently, a user's value must beat an initial one. Of two users' values the later must
-// win, and of two initial values the earlier.
+// When a setting is written concurrently, a user's value must beat an initial one. If both come from users, the later
+// must win. If both are initial values, the earlier must win.
 func TestEffectiveSetting(t *testing.T) {
 	type write struct {
 		value     int

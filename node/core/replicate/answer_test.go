@@ -66,9 +66,8 @@ func pull(t *testing.T, r *Replicator, d *crdt.Document, req *wire.PullRequest) 
 	return messages, isBehind
 }
 
-// However far behind the caller is, every kind of pull must bring it up to date or tell it that it needs a full state.
-// A second pull must then take at most one message. If sending a message fails, Answer must stop immediately and return
-// that error.
+// Every kind of pull must either bring the caller up to date or tell it to fetch a full state, no matter how far behind
+// it is. If sending a message fails, Answer must stop immediately and return that error.
 func TestAnswersAreComplete(t *testing.T) {
 	for _, c := range []struct {
 		name          string

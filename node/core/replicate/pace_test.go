@@ -38,8 +38,8 @@ func (p *onlyPeer) Carry(m *wire.PushRequest, _ time.Duration) error {
 
 func (p *onlyPeer) Close() {}
 
-// When Pace holds a writer back for a lagging peer, it must ask that peer directly to pull, because gossip is late or
-// lost under load. Otherwise the writer would stall until the peer's last progress report expired.
+// When Pace blocks a writer because a peer is lagging, it must tell that peer to pull over a direct connection, since
+// gossip is late or lost under load. Otherwise the writer would stall until the peer's last progress report expired.
 func TestPaceDoesNotDependOnGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

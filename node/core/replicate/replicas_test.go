@@ -125,8 +125,8 @@ func TestAllNodesLeave(t *testing.T) {
 	})
 }
 
-// While a receiver drops one sender's pushes (Config.DropsPushes), pushes from other senders must still get through.
-// Afterwards, the receiver must catch up when a push tells it to pull. Pulling from a node that has left must fail.
+// Dropping one sender's pushes (Config.DropsPushes) must not affect other senders. When the fault ends, the receiver
+// must catch up on being told to pull. Pulling from a node that has left must fail.
 func TestDroppedPushes(t *testing.T) {
 	var dropped atomic.Value
 	configure := func(cfg *Config) {
@@ -168,8 +168,8 @@ func TestDroppedPushes(t *testing.T) {
 	})
 }
 
-// While the gossip queue is over its limit, a node must hold back its changes and later gossip just its version vector,
-// so that the others pull them. Otherwise it must gossip the changes themselves.
+// A node normally gossips its changes. While the gossip queue is over its limit, it must hold them back, and later
+// gossip just its version vector so that the others pull them.
 func TestGossipWithFullQueue(t *testing.T) {
 	inMesh(t, 3, func(cfg *Config) { cfg.Interval = 1000 * time.Hour }, func(t *testing.T, m *mesh) {
 		larry, moe := m.nodes[0], m.nodes[1]

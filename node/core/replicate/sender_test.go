@@ -102,9 +102,9 @@ func (g *gapFinder) handle(m *wire.PushRequest) error {
 	return nil
 }
 
-// Despite lost pushes, lost acknowledgements and very large writes, a peer must never be pushed a mutation until it has
-// received the earlier ones or been told to pull them. In the end, that must cover every mutation. To reproduce a run,
-// set PARKING_TEST_SEED to the printed seed.
+// Even if pushes or acknowledgements are lost or writes are very large, the sender must not push a mutation until the
+// peer has received the earlier ones or been told to pull them. No mutation may be left out in the end. To reproduce a
+// run, set PARKING_TEST_SEED to the printed seed.
 func TestPushesLeaveNoGap(t *testing.T) {
 	seed := testkit.Seed(t)
 	withPeers(t, 2, func(d *testReplicator) {
@@ -199,7 +199,8 @@ func TestPullsOfEqualReplicas(t *testing.T) {
 	})
 }
 
-// When a peer confirms a write, Pace must count that peer as caught up, even in a cluster that replicates by gossip.
+// A peer that confirms a write has caught up, so Pace must not block the writer on its account, even in a cluster that
+// replicates by gossip.
 func TestConfirmReportsThePosition(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		d.cfg.Direct = false
