@@ -16,7 +16,7 @@ import (
 
 // Each of these tests covers one interaction between features. TestSimulation finds such cases only by chance.
 
-// Under Raft, if all the minority nodes of a kept partition restart without their logs, they must refuse writes rather
+// Under Raft, if a partition's whole minority side restarts without its logs, those nodes must refuse writes rather
 // than bootstrap a second lot.
 func TestKeptMinorityOpensNoLot(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
@@ -65,8 +65,8 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 			if l.get("ben").has("ONE") != (ending == "heal") {
 				t.Errorf("ben is ready with %d vehicles", l.get("ben").Spaces().Taken)
 			}
-			// With ann gone, ben and cay have bootstrapped a new lot. Once that lot holds a vehicle, ann must not
-			// report ready if it restarts still cut off.
+			// With ann gone, ben and cay have bootstrapped a new lot. If ann restarts behind the partition after that
+			// lot has admitted a vehicle, ann must not report ready.
 			if ending == "kill" {
 				mustEnter(t, l.get("ben"), "TWO")
 				ann = l.start("ann")
@@ -96,8 +96,8 @@ func TestJoinUnderKeptDelay(t *testing.T) {
 	}
 }
 
-// A node started without --join has no peer to contact. If it restarts during a kept partition, it must still learn of
-// the partition promptly and not report ready. Its default settings must not overwrite the user's.
+// A node started without --join has no peer to contact. If it restarts behind a "partition --keep", it must still learn
+// of the partition promptly and not report ready. After the heal, its default settings must not overwrite the user's.
 func TestFirstNodeRestartsBehindCut(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		ann, ben := l.start("ann", withoutDirectory), l.start("ben", onOtherHost)
@@ -192,8 +192,8 @@ func TestStrangerAfterHeal(t *testing.T) {
 	})
 }
 
-// If harry moves to another computer during a partition, larry must list the new process right after the heal, before
-// Serf has noticed that the old one is gone.
+// If harry moves to another computer during a partition, larry must list the new harry right after the heal, without
+// waiting for Serf to notice that the old one is gone.
 func TestHealAfterMoveBehindCut(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry := l.get("larry")

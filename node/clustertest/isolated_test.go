@@ -10,7 +10,6 @@ import (
 	"parking/node/lab/simnet"
 )
 
-// cutFrom makes a node start out cut off from hosts.
 func (l *lab) cutFrom(hosts ...*simnet.Host) func(*node.Config) {
 	return func(c *node.Config) {
 		for _, h := range hosts {
@@ -57,8 +56,8 @@ func TestIsolatedMembersWarn(t *testing.T) {
 	}
 }
 
-// If harry is isolated and only its link to gary is healed, it rejoins although larry still can't reach it. No node may
-// warn about that, because the user injected the fault.
+// If the user isolates harry and then heals only its link to gary, harry rejoins although larry still can't reach it.
+// No node may warn about that broken link, because it is deliberate.
 func TestInjectedCutCausesNoWarning(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")

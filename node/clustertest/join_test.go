@@ -121,8 +121,8 @@ func TestJoinStartingNode(t *testing.T) {
 	})
 }
 
-// If a joiner's second seed refuses it, or is unreachable when MustJoin is set, the joiner must exit without ever
-// appearing in the first seed's cluster.
+// If one seed is reachable but a second refuses the joiner, the joiner must exit without ever appearing in the first
+// seed's cluster. With MustJoin, the same applies if the second is unreachable.
 func TestRefusedBySecondSeed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary")

@@ -31,8 +31,8 @@ func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
 	return all, err
 }
 
-// A kept partition must hold when ann and ben, on opposite sides, restart from disk together. Each sees the other
-// listed ahead of cay, the only node that still remembers the partition.
+// A kept partition must hold when ann and ben, on opposite sides, restart from disk together. Only cay still remembers
+// the partition, and they discover each other before they discover cay.
 func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -91,8 +91,8 @@ func TestKeptPartitionAndJoinAcrossIt(t *testing.T) {
 	}
 }
 
-// If ben misses the news that it has been isolated, ann must enforce the cut alone until a retry informs ben. No entry
-// may cross in a packet, RPC, push or member list exchange.
+// If ben misses the news that it has been isolated, ann must enforce the cut alone until the news is resent. No vehicle
+// may leak through a packet, RPC, push or member list exchange.
 func TestOtherEndEnforcesMissedCut(t *testing.T) {
 	for _, push := range []node.Push{node.Gossip, node.Fanout} {
 		t.Run(string(push), labTest(func(t *testing.T, l *lab) {

@@ -83,8 +83,8 @@ func TestGateOwnerLeaves(t *testing.T) {
 	})
 }
 
-// A leaving node's gates must not start on a successor until the successor has every vehicle that they admitted, even
-// if all gossip is lost.
+// Before a node takes over a leaving node's gates, it must have every vehicle that those gates admitted, even if all
+// gossip is lost.
 func TestLeaveHandsOverAdmissions(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)

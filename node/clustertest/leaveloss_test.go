@@ -89,7 +89,7 @@ func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
 	}
 }
 
-// A node that leaves while partitioned must warn about data loss only if one of its changes isn't known to be on any
+// A node that leaves while partitioned must warn about data loss, unless it knows that each vehicle it recorded is on a
 // running member.
 func TestWarningBehindCut(t *testing.T) {
 	record := func(l *lab) { mustEnter(l.t, l.get("harry"), "OWN") }
@@ -201,8 +201,9 @@ func TestLeaveAfterPartialHeal(t *testing.T) {
 	}
 }
 
-// If a leaving node's streams are blocked, its handover fails, but the others still hear of the leave over UDP. The node must
-// then gossip its earliest changes (here, its only vehicle), or the verdict would assume that it had recorded nothing.
+// If a leaving node's streams are blocked, it can't hand over its changes, but the others still hear over UDP that it
+// left. The verdict would assume that it had recorded nothing, so the node must gossip its earliest changes (here, its
+// only vehicle).
 func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	network := &withoutStreams{}
 	change := func(c *node.Config) {

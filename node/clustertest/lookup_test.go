@@ -119,8 +119,8 @@ func (d *dialCounter) check(t *testing.T, silent []string) {
 	}
 }
 
-// Nodes must wait for a DNS name to resolve and then find each other through it. A missing name and a later timeout
-// must each be reported once, and the timeout must not disturb the cluster.
+// Nodes must wait for a DNS name to resolve and then find each other through it. They must report "no such name" only
+// once. If lookups later time out, they must report that once too, and keep running undisturbed.
 func TestJoinByName(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		b := &fakeDNS{err: errNoName}

@@ -9,8 +9,8 @@ import (
 	"parking/node"
 )
 
-// If two of three voters are killed and restart without their logs, the survivor's error must explain how to recover,
-// depending on which nodes had --data. Following the advice must produce a working lot.
+// If two of three voters are killed and restart without their logs, the survivor's error must explain how to recover.
+// The advice depends on which nodes had --data, and following it must produce a working lot.
 func TestAdviceAfterLostLogs(t *testing.T) {
 	const inMemory, restore = "only in memory", "with this lot's --data"
 	for _, c := range []struct {

@@ -27,8 +27,8 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// launchLaptop launches a node on the computer with the given number. The via argument selects the computer to join,
-// and is ignored on computer 0.
+// launchLaptop launches a node on the computer with the given number. Except on computer 0, the node's --join points at
+// computer number via.
 func (l *lab) launchLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
 	return l.launchAt(firstPort+number, name, append(change, func(c *node.Config) {
 		if c.Directory, c.History, c.Gossip = nil, new(history.Memory), 0; number > 0 {
@@ -43,9 +43,9 @@ func (l *lab) atLaptop(number int, name string, via int, change ...func(*node.Co
 	return l.await(l.launchLaptop(number, name, via, change...))
 }
 
-// If a second harry starts while the first is unreachable, the cluster must keep the vehicles recorded by either, and
-// the harry that loses the name must tell its user. The random seed picks the kind and length of the outage, and
-// whether there is a fourth node, moe.
+// If a second harry starts while the first is unreachable, the cluster must keep the vehicles of both, and whichever
+// loses the name conflict must tell its user. The random seed picks the kind and length of the outage, and whether
+// there is a fourth node.
 func TestLostNameLosesNoVehicle(t *testing.T) {
 	needsLongWithoutRace(t, "has many handshakes")
 	inLabs(t, 25, func(t *testing.T, l *lab) {
@@ -171,8 +171,8 @@ func TestLeaveBehindCutCounts(t *testing.T) {
 	})
 }
 
-// After gary restarts from disk, larry can't read the previous process's history, which is on gary's computer. The
-// verdict must say that the process was replaced, not that a reboot erased its history.
+// When gary restarts from disk on another computer than larry's, larry can't read the old process's history. The
+// verdict must explain that the process was replaced, rather than blame a reboot for erasing the history.
 func TestRestartWithDiskOnOtherComputer(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		d := l.addDisks(node.Ledger, 0)
@@ -229,8 +229,8 @@ func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, firs
 	return larry, first
 }
 
-// A process that has lost its name to another must not exit until its vehicles are replicated. Meanwhile it must report
-// how many the cluster is missing, and refuse new ones.
+// A process that loses a name conflict must not exit until its vehicles are replicated. Meanwhile it must report how
+// many the cluster is missing, and refuse new ones.
 func TestLoserStaysWithItsVehicles(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		var toIgnore atomic.Int32

@@ -14,8 +14,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// A node that starts during a cookie rotation must wait, whether it uses DNS or --join. It joins once the rotation is
-// rolled back or the coordinator's lock expires.
+// A node that starts during a cookie rotation must wait, whether it uses DNS or --join. It must join once the rotation
+// is rolled back, or the lock that the rotation holds on the members expires.
 func TestStartDuringRotation(t *testing.T) {
 	for _, tt := range []struct {
 		what string

@@ -70,8 +70,8 @@ func TestNewcomersAtOnceDiffer(t *testing.T) {
 	})
 }
 
-// A new node must not be given a name that is in use, even if it asks larry just after larry restarts. At first larry
-// knows no members, and it never hears from harry, which is frozen.
+// A new node must not be given a name that is in use, even if it asks larry, which has just restarted. At first larry
+// knows no members, and it never hears from the frozen harry.
 func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	inClass(t, func(_ *testing.T, l *lab) {
 		l.get("harry").host.Freeze(true)
@@ -88,8 +88,8 @@ func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	})
 }
 
-// Serf forgets a member ten minutes after it leaves. The member's name must stay reserved for the same computer for
-// longer than that, but not forever.
+// Serf forgets a member ten minutes after it leaves. Its name must stay reserved longer than that, in case its computer
+// rejoins, but not forever.
 func TestNameOutlivesTombstone(t *testing.T) {
 	needsLongWithoutRace(t, "lets many minutes pass")
 	inClass(t, func(t *testing.T, l *lab) {
@@ -153,8 +153,8 @@ func TestVotersKeepNames(t *testing.T) {
 	})
 }
 
-// While choosing a name, a new node must open its port only if the --join address doesn't respond, and only briefly.
-// Another node on the same computer may need that port.
+// A new node that is still choosing a name must avoid holding its port, which another node on the computer may need. It
+// may listen only briefly, and only if the --join address doesn't respond.
 func TestNewcomerHoldsPortBriefly(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		n, opened := l.newcomer(firstPort+3), time.Time{}

@@ -28,7 +28,6 @@ import (
 
 // These tests send messages that only a newer version of parking could send.
 
-// futureFields returns encoded fields that are unknown to this version.
 func futureFields() []byte {
 	b := protowire.AppendTag(nil, 1000, protowire.BytesType)
 	b = protowire.AppendString(b, "of a schema to come")

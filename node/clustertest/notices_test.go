@@ -47,7 +47,7 @@ func TestVoteOfEarlierStart(t *testing.T) {
 }
 
 // A new node must warn once if UDP is blocked, if its profile differs from the cluster's, or if it is on neither side
-// of a partition. A healthy node must not.
+// of a partition. Otherwise it must give none of these warnings.
 func TestNoticesOfDoubtfulSetUps(t *testing.T) {
 	notices := map[string]func(l *lab) *testNode{
 		"": func(l *lab) *testNode { return l.start("harry") },

@@ -22,8 +22,8 @@ func (l *lab) degradeLinks(nodes []*testNode, effect fault.Effect) {
 	l.inject(nodes[0], "degrade all links", effect, links...)
 }
 
-// Nodes must pull less often only when the cluster is busy and pushes are late rather than lost. Virtual time has no
-// CPU to saturate, so delay and jitter stand in for overload.
+// Nodes must pull less often when a busy cluster's pushes arrive late, but not when pushes are lost or traffic is
+// light. Virtual time has no CPU to saturate, so delay and jitter stand in for overload.
 func TestPullsWhenMessagesAreLate(t *testing.T) {
 	needsLongWithoutRace(t, "sends thousands of changes through ten nodes")
 	const duration = 10 * time.Second

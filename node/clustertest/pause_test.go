@@ -71,8 +71,7 @@ func wantRefusal(t *testing.T, err error, code lot.Code, text string) {
 	}
 }
 
-// A paused node must be marked as failed and lose its gates. A node other than the one that paused it must be able to
-// resume it.
+// A paused node must be marked as failed and lose its gates. Resuming it must work from a node that didn't pause it.
 func TestPauseAndResume(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary", "harry")
@@ -298,7 +297,8 @@ func TestRefusedOrdersChangeNothing(t *testing.T) {
 	})
 }
 
-// Healing one direction of a link must not wait for the nodes to see each other, since the other direction is still cut.
+// If only one direction of a link is healed, the nodes still can't see each other, so Heal must return without waiting
+// for that.
 func TestHealOneDirection(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")

@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/fault"
 )
 
-// The reply to a remote gate request already reports the change. If gossip delivers that change first, the caller must
-// not also emit an event for it. Later changes to the same plate must still emit events.
+// A node that calls a remote gate must not emit an event for its own entry, even if gossip delivers the entry first,
+// because the reply already reports it. Later changes to that plate must still emit events.
 func TestNoEventForPendingGateCall(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry, gary, _ := l.start("larry"), l.start("gary"), l.start("harry")

@@ -7,7 +7,6 @@ import (
 	"parking/node"
 )
 
-// useLAN selects the LAN profile, with its default gossip interval.
 func useLAN(c *node.Config) { c.Profile, c.Gossip = node.LAN, 0 }
 
 // With the LAN profile, changes must still reach every node within a second. An unreachable node must be detected,

@@ -10,9 +10,9 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// Under packet loss, cuts and crashes, a coordinator that survives must switch cookies if and only if it reports
-// success. If another node's cookie differs, the test runs "cookie accept" there, as a user would. In the end, all
-// nodes must share one cookie and have every acknowledged write.
+// Cookies are rotated under packet loss, cuts and crashes. Unless the coordinator crashes, it must switch cookies if
+// and only if it reports success. On nodes that miss a rotation, the test runs "cookie accept", as a user would. In the
+// end, all nodes must share one cookie and have every acknowledged write.
 func TestRotationsOnBadNetwork(t *testing.T) {
 	inLabs(t, 2, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Spaces = node.Setting{Value: 10000} }

@@ -148,7 +148,8 @@ func TestWrongClockKeepsCausality(t *testing.T) {
 }
 
 // Replicas must converge when gossip is reordered and duplicated. A causal context that kept only each node's highest
-// sequence number would discard a late delta as already seen. Gossip still triggers pulls, despite the long interval.
+// sequence number would discard a late delta as already seen. Periodic pulls are effectively off here, but gossip can
+// still trigger one.
 func TestDeltasOutOfOrder(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(0, 0.3, 500*time.Millisecond)

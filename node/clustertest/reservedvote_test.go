@@ -10,9 +10,9 @@ import (
 	"parking/node/disk"
 )
 
-// A session's "start" command blocks while IsJoining is true. For a node that replaces a missing voter, IsJoining must
-// stay true until the node becomes a voter. If the leader is reserving that vote for the missing voter's return, the
-// new node must not wait for it.
+// A session's "start" command blocks while IsJoining is true. If a new node can replace a missing voter, IsJoining must
+// stay true until it is promoted. If the leader is keeping the place for that voter's return, the new node must not
+// wait for promotion.
 func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 	for name, c := range map[string]struct {
 		votersHaveDisks, isPaused bool

@@ -74,7 +74,7 @@ func TestEventsOfFastRestart(t *testing.T) {
 }
 
 // If a node restarts on its old port with no way to find its peers, they must notice the new process and bring it in.
-// It must adopt the cluster's settings, and may get some of its gates back only if they haven't failed over yet.
+// It must adopt the cluster's settings, and must not reclaim gates that have already failed over.
 func TestRestartWithoutSearch(t *testing.T) {
 	for when, share := range map[string]int{"at once": 2, "after the failover": 0, "much later": 0} {
 		t.Run(when, func(t *testing.T) {

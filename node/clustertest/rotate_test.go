@@ -240,8 +240,8 @@ type fullDisk struct{ cookieFile }
 
 func (v *fullDisk) Keep(string) error { return errors.New("no space left on device") }
 
-// If saving a random cookie fails after the rotation, nobody can give that cookie to new nodes. The result must tell
-// the user to rotate again, to a cookie of their own choosing.
+// If a random cookie can't be saved after the rotation, the user has no copy to give to new nodes. The result must
+// advise rotating again, to a cookie of the user's choosing.
 func TestRandomCookieNotSaved(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.configure = func(c *node.Config) { c.Vault = &fullDisk{} }

@@ -14,8 +14,8 @@ import (
 
 const scriptPort = 7946
 
-// launchScript launches a node configured to run a script. The --join target is down and this node has taken its port,
-// so the --join address leads back to the node itself.
+// launchScript launches a node configured to run a script. It takes the port of its --join target, which is down, so
+// --join leads back to the node itself.
 func (l *lab) launchScript(name string, hasDisk bool) *testNode {
 	l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, hasDisk) }
 	defer func() { l.beforeRun = nil }()
@@ -71,8 +71,8 @@ func TestScriptAtItsJoinAddressKeepsItsDiskFromEmptyNeighbour(t *testing.T) {
 	})
 }
 
-// A script's node must not join a neighbour that has no vehicles. The neighbour would stop dialling the --join address,
-// or the two would bootstrap a Raft group that loses its majority when the script exits.
+// A script's node must not join a neighbour that has no vehicles. Otherwise the neighbour would stop dialling the
+// --join address, or the two would bootstrap a Raft group that loses its majority when the script exits.
 func TestScriptAtItsJoinAddressLeavesEmptyNeighbourAlone(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		gary := d.start("gary")
@@ -115,8 +115,8 @@ func TestScriptAtItsJoinAddressTakesNoVoteToItsDisk(t *testing.T) {
 	})
 }
 
-// A script's node must not take a stopped member's name. That member couldn't restart meanwhile, and a Raft leader
-// would remove it as a voter, believing that its disk was lost.
+// A script's node must not take a stopped member's name. That would keep the member from restarting, and a Raft leader
+// would conclude that the member had lost its disk and remove it as a voter.
 func TestScriptAtItsJoinAddressAvoidsMembersName(t *testing.T) {
 	for name, c := range map[string]struct {
 		ledger   string

@@ -9,8 +9,8 @@ import (
 	"parking/node/lab/simcluster"
 )
 
-// After larry is gone, the members keep dialling its address, where moe now listens. moe must not count those dials as
-// refused connections, except for a few if it has a different cookie. The members must still find larry when it returns.
+// Members keep dialling larry's address after larry is gone. If moe takes that address, those dials must not show up in its
+// count of refused connections (a few may, if its cookie differs). The members must still find larry when it returns.
 func TestSuccessorAtFormerAddress(t *testing.T) {
 	for what, c := range map[string]struct {
 		change       func(*node.Config)

@@ -22,8 +22,8 @@ func (l *lab) loadCars(n *testNode, count int) {
 	l.must(err)
 }
 
-// The verdict must account for vehicles that are added by "load", then leave, and are loaded again. By then the log no
-// longer holds their original entries, so only their recorded exits identify them.
+// The verdict must account for vehicles that "load" adds, that leave, and that are then loaded again. Their first
+// entries have been dropped from the log, so the verdict can identify them only by their recorded exits.
 func TestVerdictAfterLoad(t *testing.T) {
 	const cars = 30
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {

@@ -133,8 +133,8 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	})
 }
 
-// While ben waits for the unresponsive ann, receiving an empty lot must not clear its IsCutOff flag, or "save" could
-// overwrite a good file. The empty lot comes from cay, which doesn't wait for ann, like a node of version 0.4.0.
+// While ben waits for the unresponsive ann, cay sends it an empty lot, as a version 0.4.0 node would. ben must still
+// report IsCutOff, or "save" could overwrite a good file with that empty lot.
 func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		l.start("ann").host.Freeze(true)
@@ -148,8 +148,8 @@ func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	})
 }
 
-// A firewall rejects connections to ann, but lets ann dial out. The others must not accept ann as a member when it
-// dials them, or they would take their rejected connections as proof that it had died.
+// A firewall rejects connections to ann, but lets ann dial out. The others must not accept ann as a member. If they
+// did, they would dial back, be rejected, and conclude that ann had died.
 func TestNeighbourThatOnlyCallsOut(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.start("ann")
@@ -192,8 +192,8 @@ func TestNeighbourThatRejectsConnections(t *testing.T) {
 	})
 }
 
-// Two Raft nodes that restart together behind a partition can neither finish joining nor catch up. They must give the
-// partition as their reason for not being ready, rather than those symptoms.
+// Two Raft nodes that restart together behind a partition can neither finish joining nor catch up. Their readiness
+// messages must blame the partition rather than those symptoms.
 func TestReadinessNamesLastingCause(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		ann := l.cluster("ann", "ben", "cay")[0]
@@ -210,8 +210,8 @@ func TestReadinessNamesLastingCause(t *testing.T) {
 	})
 }
 
-// Two nodes restart without the lot. Only a "partition --keep" fault tells them of a third node, whose machine is gone
-// for good. A user who follows the advice in their readiness messages must be able to start a new lot.
+// Two nodes restart without the lot, and wait for a third because a kept partition mentions it. Its machine is gone for
+// good, so the advice in their readiness messages must lead the user to a new lot.
 func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")
