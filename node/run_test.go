@@ -198,8 +198,8 @@ func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
 	}
 }
 
-// A joining node must pass CatchUp on to the ledger instead of waiting for Ready. One slow member can delay Ready even
-// though the Raft group could already serve the read.
+// CatchUp must go straight to the ledger while the node is still joining. It can't wait for Ready, which one slow
+// member can delay even though the Raft group could already serve the read.
 func TestCatchUpWhileJoining(t *testing.T) {
 	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
 		_, silent := simcluster.Config(t, c.Net, "gary", 7002)

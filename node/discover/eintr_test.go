@@ -9,8 +9,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// On CIFS and FUSE, any system call may fail with EINTR. The injected fault ("1+2") interrupts every other faccessat
-// and flock, and those must be retried.
+// On CIFS and FUSE, any system call may fail with EINTR, so faccessat and flock must be retried. "1+2" injects EINTR
+// into every second call.
 func TestInterruptedCalls(t *testing.T) {
 	larry := id("larry")
 	lock := filepath.Base(pathsOf("", larry.fileStem()).lock)

@@ -9,8 +9,8 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// A note about a process must last until it is removed or that process exits. Unrelated files in the directory must be
-// ignored.
+// A note is a small file that tells other local nodes about a process. It must last until it is removed or that process
+// exits.
 func TestNotes(t *testing.T) {
 	dir := testkit.ShortDir(t)
 	r, err := ReserveName(dir, ID{Name: "larry", Cluster: "parking", Fingerprint: "0123456789abcdef"})

@@ -101,8 +101,8 @@ func TestTornWrite(t *testing.T) {
 	}
 }
 
-// Open must set ShortFile if a truncated segment may have lost records. With RefusesShort, Open must fail instead if no
-// crash could explain the truncation.
+// If a truncated segment may have lost records, Open must report it in ShortFile. If RefusesShort is set and no crash
+// could explain the truncation, Open must fail instead.
 func TestShortSegment(t *testing.T) {
 	const refused, reported, opened, block = "refused", "reported", "opened", mapped.GrowthSize
 	for name, c := range map[string]struct {

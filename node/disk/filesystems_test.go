@@ -10,8 +10,8 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-// On CIFS and FUSE, any system call may fail with EINTR. The calls listed here must be retried. The injected fault
-// ("1+2") interrupts every other one.
+// On CIFS and FUSE, any system call may fail with EINTR, so the calls listed here must be retried. "1+2" injects EINTR
+// into every second call.
 func TestInterruptedCalls(t *testing.T) {
 	fault := fulldisk.Fault{
 		Calls: []string{"openat", "flock", "mmap", "pwrite64", "fsync", "fdatasync", "faccessat"},
@@ -59,8 +59,8 @@ func TestFullBtrfs(t *testing.T) {
 	})
 }
 
-// File systems that don't support shared mappings fail mmap with various errnos. For those, the error must suggest
-// another file system. Other errnos must get their own advice.
+// File systems that don't support shared mappings make mmap fail with various errnos, and the error must then suggest
+// another file system. ENOMEM and EIO need different advice.
 func TestMappingFails(t *testing.T) {
 	refused := []string{"its file system refuses shared memory mappings", "; give --data a directory on another file system"}
 	for errno, want := range map[string][]string{

@@ -72,8 +72,8 @@ func TestCrashes(t *testing.T) {
 	}
 }
 
-// runUntilCrash opens the journal, checks that the counter has reached the wanted value, and uses the journal until it
-// crashes at a random sync. It returns the disk after the crash, and the lowest count that the next process may recover.
+// runUntilCrash opens the journal, checks that its counter is at least wanted, and writes until a simulated crash at a
+// random sync. It returns the disk after the crash, and the lowest count that the next process may recover.
 func runUntilCrash(t *testing.T, r *rand.Rand, fs *Memory, wanted int) (next *Memory, nextWanted int) {
 	var mu sync.Mutex // guards variables shared with the snapshot goroutine
 	syncs, kind, cut := 1+r.IntN(25), r.IntN(3), rand.New(rand.NewPCG(r.Uint64(), 0))

@@ -61,8 +61,8 @@ func (c *crowd) broadcast(count int, gap time.Duration) (payload string) {
 	return payload
 }
 
-// Events must be sent directly to each member, instead of being gossiped, only when the cluster is large and busy. A
-// direct event must reach everyone in one hop, and each member must relay it twice in gossip rounds.
+// Only in a large, busy cluster may a node send its events directly to each member instead of gossiping them. Such an
+// event must reach everyone in one hop, and each member must relay it twice in gossip rounds.
 func TestDirectEvents(t *testing.T) {
 	for _, c := range []struct {
 		name        string

@@ -180,8 +180,8 @@ func TestNewMessage(t *testing.T) {
 	}
 }
 
-// Serf delivers an event locally, which wakes the gossiper, before queueing it for relay. However long Serf takes to
-// queue the event, the gossiper must then send it immediately.
+// Serf wakes the gossiper when it delivers an event locally, but only afterwards queues the event for relay. The
+// gossiper must send the event as soon as it is queued, even if that takes a while.
 func TestReportBeforeMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.NotifyMsg([]byte("news"))
@@ -236,8 +236,8 @@ func TestBurstInterval(t *testing.T) {
 	})
 }
 
-// A direct event is one that its author sends to every member. The gossiper must leave it out of bursts, and must not
-// pause for BurstInterval afterwards.
+// A direct event has already been sent to every member by its author. The gossiper must not relay it in a burst, nor
+// delay the next message by BurstInterval.
 func TestNoPauseAfterDirectEvent(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
 		g.send("\x03\x84\xa2CC\xc3 direct")

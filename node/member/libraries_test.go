@@ -143,8 +143,8 @@ func TestSerfLogsLevels(t *testing.T) {
 	})
 }
 
-// Earlier releases use plain Serf, which must deliver events that were sent directly rather than gossiped, however far
-// its Lamport clock has advanced. It must also preserve the coalesce flag that marks them.
+// Earlier releases use plain Serf. It must deliver direct (ungossiped) events, however far its Lamport clock has
+// advanced, and preserve the coalesce flag that marks them as direct.
 func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)

@@ -6,8 +6,8 @@ import (
 	"parking/node/member"
 )
 
-// A death report must round-trip, and malformed ones must be rejected. Older nodes try to decode a report as a change
-// to the lot, and rely on its zero first byte to ignore it.
+// A death report must round-trip, and malformed ones must be rejected. Its first byte is zero so that older nodes,
+// which try to decode it as a change to the lot, ignore it.
 func TestEncodeDeath(t *testing.T) {
 	want := member.Death{Name: "larry", Incarnation: 1<<63 | 7}
 	b := want.Encode()

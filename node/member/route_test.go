@@ -118,7 +118,6 @@ func TestLatestRoutesAreRemembered(t *testing.T) {
 	}
 }
 
-// newRelay returns a routeTracker that wraps a relay with the given queue.
 func newRelay(name string, queue ...[]byte) *routeTracker {
 	r := newRouteTracker(name)
 	r.Delegate = &relay{queue: queue}

@@ -90,8 +90,8 @@ func (e effects) String() string {
 	return strings.Join(all, ", ")
 }
 
-// Each input must produce the expected state and effects, and a refused one must leave the state unchanged. Every case
-// starts with the cookie "a".
+// Each case feeds rotation messages and clock ticks to one node, which starts with the cookie "a". A refused message
+// must leave the state unchanged.
 func TestSteps(t *testing.T) {
 	type step struct {
 		after   time.Duration // time since the previous step

@@ -15,7 +15,7 @@ import (
 	"parking/node/member"
 )
 
-// Every live member must have a link, which must follow a change of address and be closed each time the member fails,
+// A node must keep a link to every live member, at its current address, and close the link when the member fails,
 // leaves or restarts. After a leave, in-flight calls must get time to finish.
 func TestLinksFollowMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
@@ -85,8 +85,8 @@ func TestLinksFollowMembers(t *testing.T) {
 	})
 }
 
-// When a peer dies and its stream breaks, it must be marked as failed immediately. Renew also closes streams, but that
-// must not be mistaken for a death.
+// When a peer dies and its stream breaks, it must be marked as failed immediately. Renewing credentials also closes
+// streams, but must not be mistaken for a death.
 func TestBrokenStreams(t *testing.T) {
 	inLab(t, func(l *lab) {
 		for id := uint64(2); id < 5; id++ {
@@ -215,8 +215,8 @@ func TestEachNodeIsWatched(t *testing.T) {
 // cluster it must not broadcast at all. The set of nodes it watches must adapt as the cluster grows and shrinks.
 func TestDeathsInLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
-		// many returns n filler members followed by more. The fillers sort before larry, so in a large cluster larry
-		// doesn't watch them.
+		// many returns n filler members, plus those in more. The fillers' names sort before larry, so in a large
+		// cluster larry doesn't watch them.
 		many := func(n int, more ...string) (all []string) {
 			for i := range n {
 				all = append(all, fmt.Sprintf("a%03d.%d alive", i, 100+i))

@@ -199,8 +199,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 	})
 }
 
-// Each time a vehicle passes a remote gate, the reply must bring the change to the caller's replica without a pull. A
-// refusal must change nothing.
+// When a vehicle passes a remote gate, the reply must update the caller's replica, so that no pull is needed.
 func TestVehiclesPassGatesOfOtherNode(t *testing.T) {
 	withNodes(t, func(t *testing.T, _ *simnet.Network, gary, _, larry *gateNode) {
 		last := gary.ledger.OwnChanges()

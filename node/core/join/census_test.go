@@ -10,8 +10,8 @@ import (
 	"parking/node/member"
 )
 
-// If a node starts alone and then meets a member that may hold the lot's data, it must not be ready until it has pulled
-// from that member. It needn't wait for a member that started by joining it.
+// If a node starts alone and then meets a member that may hold the lot's data, it must pull from that member before
+// reporting ready. A member that joined through this node at startup must not delay it.
 func TestLoneNodeAwaitsLot(t *testing.T) {
 	for _, isFounder := range []bool{true, false} {
 		inLab(t, func(l *lab) {
@@ -67,8 +67,8 @@ func TestNodesThatStartTogether(t *testing.T) {
 	})
 }
 
-// Under Raft, a node must ask other members for the lot's data (a census) only while its own replica is empty and a
-// member is unreachable. The census must not affect readiness, which the Raft ledger decides.
+// In a census, a node asks other members for the lot's data. Under Raft, it must do so only while its replica is empty
+// and a member is unreachable. The census must not affect readiness, which the Raft ledger decides.
 func TestCensusWithSharedLog(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.found("gary", 2).host.Freeze(true)

@@ -65,8 +65,8 @@ func TestSlowMembersOfLargeCluster(t *testing.T) {
 	})
 }
 
-// Under Raft, equal digests don't prove that a newcomer is up to date, so it must pull from the three members it watches. It
-// must also pull from all the others if one of the three doesn't list it as a member, or if none of them responds.
+// Under Raft, equal digests don't prove that a newcomer is up to date, so it must pull from the three members it watches for
+// crashes. If one of them doesn't list the newcomer, or none responds, it must pull from all the others too.
 func TestJoinWithSharedLog(t *testing.T) {
 	const size = cluster.MaxWatchAll + 2
 	for _, c := range []struct {
@@ -116,8 +116,8 @@ func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	})
 }
 
-// A gate can still be claimed by a node that is long gone. During a cluster merge, such a claim must trigger only one
-// exchange of member lists, or none if the lot no longer has that gate.
+// A claim to a gate can outlive the node that made it. When clusters merge, looking for that node must cost only one
+// exchange of member lists, or none if the gate no longer exists.
 func TestMergeWithStaleClaim(t *testing.T) {
 	for gates, want := range map[int]int{1: 0, 2: 1} {
 		inLab(t, func(l *lab) {

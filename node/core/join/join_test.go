@@ -350,8 +350,9 @@ func TestNeighbours(t *testing.T) {
 	})
 }
 
-// When two single-node clusters meet, gary must pull larry's state and adopt its settings exactly once. After a handshake,
-// gary gives way because it is the one that joins. After Serf merges the member lists, it does so because it is younger.
+// When two single-node clusters meet, gary must pull larry's state, and adopt larry's settings exactly once. In the
+// first case, gary yields because it is the joiner. In the second, Serf merges the member lists, and gary yields
+// because it is younger.
 func TestClustersMerge(t *testing.T) {
 	for what, meet := range map[string]func(larry, gary *node){
 		"larry has called gary": func(_, gary *node) { gary.search.callers <- addr(1) },

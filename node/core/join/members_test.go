@@ -240,8 +240,8 @@ func TestMemberWithOtherCookie(t *testing.T) {
 	})
 }
 
-// If a failed member responds but refuses this node, the user must be told. If the refusal is due to a cookie rotation,
-// the node must reconnect once the rotation is over.
+// If a member listed as failed responds but refuses to let this node rejoin, the user must be told. A refusal during a
+// cookie rotation is temporary, so the node must reconnect afterwards.
 func TestFailedMemberRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, rotating string

@@ -80,8 +80,8 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// When a ready node has a problem, its state must show the problem and the reason. Solve must make the node ready
-// again, however often the problem recurs.
+// When a ready node runs into a problem, State must report the problem and its reason. Solve must make the node ready
+// again, even if the problem recurs.
 func TestProblemsReturn(t *testing.T) {
 	l := New("larry")
 	if l.Enter(Starting, "") || !l.Enter(Joining, "joining") || l.Enter(Joining, "joining") || !l.Enter(Ready, "") {

@@ -153,8 +153,8 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// The server must not acknowledge a malformed message, and must close the Lane after a handler error. It must report
-// only malformed messages as refusals.
+// A malformed message must be reported as a refusal and not acknowledged. A handler error must close the Lane, but
+// isn't reported, and neither is a truncated message.
 func TestLanesWithFaults(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		pushed := 0

@@ -90,8 +90,8 @@ func TestFeedForPeople(t *testing.T) {
 	}
 }
 
-// A change that overfills the lot must be followed by LotOver. Follow(false) hides the local user's changes and their
-// LotOver events, but must still deliver LotOver when a remote gate admits that user's vehicle.
+// A change that overfills the lot must be followed by a LotOver event. For the local user's own changes, Follow(false)
+// hides both. If a remote gate admitted the user's vehicle, though, LotOver must still be delivered.
 func TestFullLotIsReportedEachTime(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)
