@@ -35,6 +35,7 @@ import (
 
 const chartDir = "../chart"
 
+// A release holds all the inputs for rendering the chart.
 type release struct {
 	name    string
 	values  map[string]any

@@ -149,7 +149,7 @@ func TestSteadyWritesThroughLeaves(t *testing.T) {
 		"crdt with ack": {node.Ledger, 1},
 		"raft":          {node.RaftLedger, 0},
 	} {
-		for _, leaver := range []string{"larry", "gary"} { // larry runs the gates and is the leader; gary is idle
+		for _, leaver := range []string{"larry", "gary"} { // larry runs the gates and is the leader; gary has neither role
 			for _, kind := range allWrites {
 				t.Run(name+"/"+leaver+"/"+kind.name, func(t *testing.T) {
 					inLab(t, func(t *testing.T, l *lab) {

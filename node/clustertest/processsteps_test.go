@@ -114,6 +114,7 @@ func (s *sim) mayStop(at, name string) bool {
 	return s.has[logLosses]
 }
 
+// noteExit tells the models that x's process is exiting. It may still be shutting down.
 func (s *sim) noteExit(x *slot, how string) {
 	s.logf("%s ends: %s", x.name, how)
 	n := x.node

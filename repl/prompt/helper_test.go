@@ -87,6 +87,7 @@ func run(ctx context.Context, cfg Config, out *reporter) error {
 	return Run(ctx, cfg)
 }
 
+// executeOrders carries out the orders that the test sends to the helper process.
 func executeOrders(orders *os.File, events *Events, cancel context.CancelFunc, out *reporter) {
 	in := bufio.NewScanner(orders)
 	for in.Scan() {

@@ -20,7 +20,7 @@ import (
 
 var idle = flag.Duration("containers.idle", 2*time.Second, "idle time before the memory of containers is measured")
 
-// imageLimit is the maximum size of the image in bytes.
+// imageLimit catches accidental growth: the container image must stay below this many bytes.
 const imageLimit = 40e6
 
 type resultTable struct{ table.Writer }

@@ -220,8 +220,8 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	}
 }
 
-// open starts an interactive node, waits for it to print the wanted text, and leaves it idle at its prompt. The
-// returned function gives the node's output so far.
+// open starts an interactive node, waits until its output contains want, and leaves it idle at the prompt. Call text to
+// get the output so far.
 func (m *machine) open(want string, args ...string) (text func() string) {
 	c := m.command(args...)
 	if _, err := c.StdinPipe(); err != nil { // keep stdin open, so that the prompt doesn't see EOF
@@ -232,8 +232,7 @@ func (m *machine) open(want string, args ...string) (text func() string) {
 	return p.Log.String
 }
 
-// awaitText reports whether the wanted text appears in printed's result within hostTimeout. If not, it also marks the
-// test as failed.
+// awaitText reports whether printed's result contains want within hostTimeout. If not, it also marks the test as failed.
 func (m *machine) awaitText(printed func() string, want string) bool {
 	m.t.Helper()
 	hasPrinted := testkit.Poll(hostTimeout, func() bool { return strings.Contains(printed(), want) })

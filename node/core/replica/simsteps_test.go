@@ -19,7 +19,7 @@ const (
 	opPull  // a transfer starts
 	opChunk // a part of a transfer arrives
 	opBreak // a transfer is aborted
-	opForge // a forged mutation arrives
+	opForge // a replica must reject a mutation that has its own ID but that it never made
 	opPlan
 	opMove
 	opView

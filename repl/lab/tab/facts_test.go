@@ -9,8 +9,9 @@ import (
 	"unicode"
 )
 
-// This file is the oracle for TestFalseExpectationsFail. It reduces text to facts: numbers, node names and outcomes. An
-// expectation is false if no single row of the answer contains all its facts.
+// This file is the oracle for TestFalseExpectationsFail. It reduces a line of text to facts: numbers, node names and
+// outcomes such as "alive" or "failed". A line that a session expects is false unless all of its facts appear on one
+// line of the command's actual output.
 
 // outcomes lists groups of mutually exclusive outcomes. Each string is one outcome, with its wordings in different
 // releases separated by |.
