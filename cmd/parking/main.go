@@ -23,7 +23,7 @@ import (
 )
 
 // version is overridden in release builds with -ldflags '-X main.version=1.2.3'.
-var version = "0.7.0"
+var version = "0.8.0"
 
 func env() settings.Env { return os.Environ() }
 
