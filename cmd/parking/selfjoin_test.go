@@ -59,6 +59,22 @@ func TestScriptReportsMissingJoinNode(t *testing.T) {
 	check("beside a neighbour", 1, "--join", own)
 }
 
+// Reads through a Raft leader are up to date even if the --join node is down, so the note must not cast doubt on them.
+func TestScriptTrustsRaftLeader(t *testing.T) {
+	h := newHost(t)
+	own := "127.0.0.1:" + freePort(t)
+	h.run("--sname", "larry", "--bind", own, "-c", "spaces") // larry will reuse this port
+	h.open(24, "--sname", "gary", "--ledger", "raft").expectPrompt("gary")
+	h.open(24, "--sname", "harry", "--ledger", "raft").expectPrompt("harry")
+	h.run("attach", "gary", "-c", "await gates 1 node", "-c", "track_entry ONE 1", "-c", "await converged 2 nodes")
+
+	script := h.open(24, "--sname", "larry", "--ledger", "raft", "--join", own, "-c", "spaces")
+
+	script.expect("note: the --join node is down, so this script gets the lot from the Raft leader")
+	script.expect("1 taken")
+	script.expectExit(0)
+}
+
 // While the --join node is down, a script must not overwrite an existing backup, because its own --data directory
 // hasn't been updated since it last ran.
 func TestScriptOnItsOwnDataKeepsBackup(t *testing.T) {
