@@ -23,6 +23,7 @@ func testSiteDrafts(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	for name, e := range map[string]draftEditor{"merge": mergeEditor, "exercise": exerciseEditor} {
 		t.Run(name+" in two tabs", func(t *testing.T) { testDraftInTwoTabs(t, browser, startClassHost(t, dir).plain, e) })
+		t.Run(name+" replaced", func(t *testing.T) { testDraftReplacedElsewhere(t, browser, startClassHost(t, dir).plain, e) })
 	}
 	t.Run("start again in another tab", func(t *testing.T) { testResetInAnotherTab(t, browser, startClassHost(t, dir).plain) })
 	t.Run("full storage", func(t *testing.T) { testDraftWithFullStorage(t, browser, startClassHost(t, dir).plain) })
@@ -52,6 +53,12 @@ func (e draftEditor) write(p *tab, text string) {
 	p.send(text)
 }
 
+// leave tells the editor that the student has switched to another tab, which a headless browser doesn't do.
+func (e draftEditor) leave(p *tab) {
+	p.t.Helper()
+	evaluate[any](p, fmt.Sprintf(`document.querySelector(%q).dispatchEvent(new Event('blur'))`, e.selector))
+}
+
 func (e draftEditor) want(p *tab, after, want string) {
 	p.t.Helper()
 	if got := evaluate[string](p, fmt.Sprintf(`document.querySelector(%q).value`, e.selector)); got != want {
@@ -76,13 +83,31 @@ func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e dr
 	evaluate[any](older, `performance.now = () => 0`) // freeze the clock, so the page thinks the student is still typing
 	e.write(older, "half a sentence")
 	newer.await("the newer tab has heard of the change", `heard === 1`)
-	evaluate[any](newer, fmt.Sprintf(`localStorage[%q] = 'the newest text'`, e.key))
+	evaluate[any](newer, fmt.Sprintf(`localStorage[%q] = 'half a sentence, completed'`, e.key))
 	older.await("the older tab has heard of the second change", `heard === 2`)
 	e.want(older, "a change in another tab while the student types", "half a sentence")
 
 	evaluate[any](older, fmt.Sprintf(`['blur', 'focus'].forEach(type =>
 		document.querySelector(%q).dispatchEvent(new Event(type)))`, e.selector))
-	e.want(older, "leaving the editor and returning", "the newest text")
+	e.want(older, "leaving the editor and returning", "half a sentence, completed")
+}
+
+// If another tab saves something else, the tab with the student's work may have the last copy. It must keep that, even
+// if the student has only opened it there, and must not overwrite the newer text.
+func testDraftReplacedElsewhere(t *testing.T, browser context.Context, home string, e draftEditor) {
+	typed := e.open(t, browser, home)
+	e.write(typed, "my own solution")
+	e.leave(typed)
+	opened, other := e.open(t, browser, home), e.open(t, browser, home)
+
+	e.write(other, "the model answer")
+
+	for _, p := range []*tab{typed, opened} {
+		p.awaitText(".warning[role=alert]", "isn’t being saved")
+		e.want(p, "another tab replaced the text", "my own solution")
+	}
+	e.write(typed, "my own solution, improved")
+	e.wantStored(typed, "an edit in the tab that was left behind", "the model answer")
 }
 
 func testResetInAnotherTab(t *testing.T, browser context.Context, home string) {
@@ -162,6 +187,7 @@ func testDraftFromLink(t *testing.T, browser context.Context, home string) {
 	link := home + exerciseEditor.page + p.linkOfAnotherVersion()
 	shared := openSite(t, browser, link)
 	exerciseEditor.write(p, "my own work")
+	exerciseEditor.leave(p)
 	shared.awaitText("#exercise [role=alert]", "isn’t being saved")
 	exerciseEditor.want(shared, "an edit in the student's own tab", "start gary")
 

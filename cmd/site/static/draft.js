@@ -1,12 +1,12 @@
 // Keeps an editor's text in the browser's storage, and in step with the other tabs that edit it.
 //
-// Tabs normally take turns editing one text, so each shows the newest version. A tab stops following the others once it holds a
-// text that the storage doesn't have. From then on, it won't overwrite what they save either.
+// A tab shows what the others save, as long as that still contains the student's work in this tab. Otherwise it may have the last
+// copy of that work, so it keeps its text. From then on, it won't overwrite what they save either.
 
 const TYPING = 2000; // milliseconds after a keystroke in which another tab can't replace the text
 const WARNINGS = {
   refused: 'This browser can’t save your work. Copy it somewhere else before you reload, go back or leave this page.',
-  outdated: 'Another tab has saved a newer text, so this one isn’t being saved. To keep it, copy it, reload the page and paste it.',
+  outdated: 'Another tab has saved a newer text, so this one isn’t being saved. Copy anything you need, then reload to get the newer one.',
   shared: 'This text came with the link. If you edit it, it replaces the one that you saved.',
 };
 
@@ -37,10 +37,14 @@ function write(key, text) {
   }
 }
 
+/** @type {(text: string, part: string) => boolean} Reports whether each line of part occurs somewhere in text. */
+const hasLinesOf = (text, part) => part.split('\n').every(line => text.includes(line.trim()));
+
 export class Draft {
   key = '';
   /** @type {string | null} what the storage held when this tab last read or wrote it */
   known = null;
+  work = ''; // the student's text that this tab opened or last saved, as opposed to the starter or another tab's
   /** @type {Map<string, Unsaved>} by key */
   unsaved = new Map();
   typedAt = -Infinity;
@@ -54,7 +58,7 @@ export class Draft {
     this.warning.setAttribute('role', 'alert');
     editor.addEventListener('input', () => this.save());
     editor.addEventListener('blur', () => { this.typedAt = -Infinity; });
-    window.addEventListener('storage', ({ url }) => this.catchUp({ isFromLink: url.includes('#run=') }));
+    window.addEventListener('storage', () => this.catchUp());
     // A page misses storage events while it's in the back/forward cache, so it also checks when the student returns.
     document.addEventListener('visibilitychange', () => this.catchUp());
     editor.addEventListener('focus', () => this.catchUp());
@@ -74,6 +78,7 @@ export class Draft {
   open(key, starter) {
     this.key = key;
     this.known = read(key);
+    this.work = this.known ?? '';
     this.editor.value = (this.unsaved.get(key)?.text ?? this.known) || starter;
     this.updateWarning();
   }
@@ -89,6 +94,7 @@ export class Draft {
   save() {
     const { key, editor: { value: text } } = this, own = this.unsaved.get(key);
     this.typedAt = performance.now();
+    this.work = text;
     if (own && this.isOutdated) own.text = text;
     else if (write(key, text)) this.unsaved.delete(key);
     else this.unsaved.set(key, { text, base: read(key), warning: WARNINGS.refused });
@@ -106,12 +112,12 @@ export class Draft {
     this.unsaved.delete(this.key);
   }
 
-  /** Shows the text that another tab has stored in the meantime, unless it's unrelated to this one, which may be the last copy. */
-  catchUp({ isFromLink = false } = {}) {
+  /** Shows the text that another tab has stored in the meantime, unless that would lose the student's work in this one. */
+  catchUp() {
     const { key, editor } = this, stored = read(key), isTyping = performance.now() - this.typedAt < TYPING;
     if (stored !== this.known && !this.unsaved.has(key)) {
-      const isUnrelated = stored === null || isFromLink;
-      if (isUnrelated && this.known) this.unsaved.set(key, { text: editor.value, base: null });
+      const losesWork = stored === null || !isTyping && !hasLinesOf(stored, this.work);
+      if (losesWork && this.known) this.unsaved.set(key, { text: editor.value, base: null });
       else if (stored && !isTyping) editor.value = this.known = stored;
     }
     this.updateWarning();
