@@ -14,6 +14,7 @@ func testSiteKeys(t *testing.T, dir string) {
 	browser, home := startBrowser(t), startClassHost(t, dir).plain
 	t.Run("panels", func(t *testing.T) { testPanelsKeepKeys(openSite(t, browser, home+"lesson-1.html")) })
 	t.Run("clicker", func(t *testing.T) { testClicker(openSite(t, browser, home+"lesson-1.html")) })
+	t.Run("menus", func(t *testing.T) { testClickerOverMenus(openSite(t, browser, home+"lesson-1.html")) })
 	t.Run("controls", func(t *testing.T) { testControlsKeepKeys(openSite(t, browser, home+"play.html")) })
 	t.Run("layouts", func(t *testing.T) { testKeyboardLayouts(openSite(t, browser, home+"play.html")) })
 }
@@ -83,6 +84,21 @@ func testClicker(p *tab) {
 
 	p.await("the next slide has replaced the answer",
 		fmt.Sprintf(`parking.show.slide.shown > %d && !document.querySelector(':popover-open')`, shown))
+}
+
+// The clicker must turn slides over the help and the menus, except when they need its keys for scrolling.
+func testClickerOverMenus(p *tab) {
+	p.playSlide()
+	for _, panel := range []string{"#guide", "#headings", "#menu"} {
+		for height, want := range map[int64]bool{1440: true, 120: false} {
+			p.resize([2]int64{1280, height})
+			evaluate[any](p, fmt.Sprintf(`document.querySelector(%q).showPopover()`, panel))
+			if got := p.isShortcut(`key: 'PageUp'`); got != want {
+				p.t.Errorf("PageUp over %s in a window %d px high: turned the slide is %t, want %t", panel, height, got, want)
+			}
+			p.send(kb.Escape)
+		}
+	}
 }
 
 func testControlsKeepKeys(p *tab) {

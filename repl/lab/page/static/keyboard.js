@@ -18,6 +18,18 @@ document.addEventListener('keydown', ({ key }) => { if (key === 'Tab') clicked =
 export const wasClicked = control => clicked.has(control);
 
 /**
+ * Reports whether an open panel keeps a key from the page. A presenter's clicker, which sends PageDown and PageUp, must still work
+ * over a long answer, and over the help or a menu that has nothing to scroll.
+ * @param {Element} panel
+ * @param {string} key
+ */
+function keepsKey(panel, key) {
+  if (panel.id === 'answer') return false;
+  if (key.startsWith('Page') && panel.matches('#guide, nav')) return panel.scrollHeight > panel.clientHeight;
+  return true;
+}
+
+/**
  * Returns the key that shortcuts should see, or '' if it belongs to the browser, a list or a panel. Letters are in lower case,
  * and a key of a non-Latin layout counts as the Latin letter in its place.
  * @param {KeyboardEvent} event
@@ -26,7 +38,7 @@ export function shortcutOf({ key = '', code, target, ctrlKey, metaKey, altKey })
   const control = /** @type {Element} */ (target), panel = document.querySelector(':popover-open');
   if (ctrlKey || metaKey || altKey) return '';
   if (control.matches('select') && !wasClicked(control)) return '';
-  if (panel && panel.id !== 'answer') return ''; // a long answer must not stop a presenter's clicker
+  if (panel && keepsKey(panel, key)) return '';
   if (NON_LATIN.test(key) && code.startsWith('Key')) return code.slice(3).toLowerCase();
   return key.length === 1 ? key.toLowerCase() : key;
 }
