@@ -60,6 +60,22 @@ func TestPageLayout(t *testing.T) {
 	}
 }
 
+// The picture's minimum height grows with the number of nodes, but must not push the prompt out of a laptop's window.
+func TestPageFitsWholeClass(t *testing.T) {
+	t.Parallel()
+	p := openTab(t, startBrowser(t), openPageGroup(t, "crdt")("larry"))
+	evaluate[any](p, `const sheet = new CSSStyleSheet();
+		sheet.replaceSync('#stage { --nodes: 28 !important; }');
+		document.adoptedStyleSheets.push(sheet)`)
+
+	for _, size := range [][2]int64{{1280, 600}, {1366, 650}} {
+		p.resize(size)
+		if got := evaluate[int](p, "document.documentElement.scrollHeight - innerHeight"); got != 0 {
+			t.Errorf("with room for 28 nodes at %d x %d, the page scrolls by %d px, want 0", size[0], size[1], got)
+		}
+	}
+}
+
 // When a session is presented with --step, the diagram, the reason for a failed step and the controls for the next step
 // must all be visible without scrolling, at every window size.
 func TestLayoutOfShow(t *testing.T) {
