@@ -93,16 +93,18 @@ func testDraftInTwoTabs(t *testing.T, browser context.Context, home string, e dr
 }
 
 // If another tab saves something else, the tab with the student's work may have the last copy. It must keep that, even
-// if the student has only opened it there, and must not overwrite the newer text.
+// if the student has only looked at it there, and must not overwrite the newer text.
 func testDraftReplacedElsewhere(t *testing.T, browser context.Context, home string, e draftEditor) {
-	typed := e.open(t, browser, home)
+	typed, visited := e.open(t, browser, home), e.open(t, browser, home)
 	e.write(typed, "my own solution")
 	e.leave(typed)
+	visited.await("the second tab has heard of the change", `heard === 1`)
+	evaluate[any](visited, `document.dispatchEvent(new Event('visibilitychange'))`)
 	opened, other := e.open(t, browser, home), e.open(t, browser, home)
 
 	e.write(other, "the model answer")
 
-	for _, p := range []*tab{typed, opened} {
+	for _, p := range []*tab{typed, visited, opened} {
 		p.awaitText(".warning[role=alert]", "isn’t being saved")
 		e.want(p, "another tab replaced the text", "my own solution")
 	}

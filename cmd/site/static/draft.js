@@ -6,7 +6,7 @@
 const TYPING = 2000; // milliseconds after a keystroke in which another tab can't replace the text
 const WARNINGS = {
   refused: 'This browser can’t save your work. Copy it somewhere else before you reload, go back or leave this page.',
-  outdated: 'Another tab has saved a newer text, so this one isn’t being saved. Copy anything you need, then reload to get the newer one.',
+  outdated: 'Another tab has saved a newer text, so this one isn’t being saved. Copy anything you need from it, then reload the page.',
   shared: 'This text came with the link. If you edit it, it replaces the one that you saved.',
 };
 
@@ -44,7 +44,7 @@ export class Draft {
   key = '';
   /** @type {string | null} what the storage held when this tab last read or wrote it */
   known = null;
-  work = ''; // the student's text that this tab opened or last saved, as opposed to the starter or another tab's
+  work = ''; // the student's text as they last saw it in this tab; empty for the starter
   /** @type {Map<string, Unsaved>} by key */
   unsaved = new Map();
   typedAt = -Infinity;
@@ -60,8 +60,14 @@ export class Draft {
     editor.addEventListener('blur', () => { this.typedAt = -Infinity; });
     window.addEventListener('storage', () => this.catchUp());
     // A page misses storage events while it's in the back/forward cache, so it also checks when the student returns.
-    document.addEventListener('visibilitychange', () => this.catchUp());
-    editor.addEventListener('focus', () => this.catchUp());
+    document.addEventListener('visibilitychange', () => this.visit());
+    editor.addEventListener('focus', () => this.visit());
+  }
+
+  /** Is called when the student is at this tab. Whatever it shows then counts as its own, even if another tab wrote it. */
+  visit() {
+    this.catchUp();
+    this.work = this.known ?? '';
   }
 
   /** Whether another tab has saved a text since this one stopped following. */
