@@ -90,11 +90,22 @@ func testClicker(p *tab) {
 func testClickerOverMenus(p *tab) {
 	p.playSlide()
 	for _, panel := range []string{"#guide", "#headings", "#menu"} {
-		for height, want := range map[int64]bool{1440: true, 120: false} {
-			p.resize([2]int64{1280, height})
-			evaluate[any](p, fmt.Sprintf(`document.querySelector(%q).showPopover()`, panel))
-			if got := p.isShortcut(`key: 'PageUp'`); got != want {
-				p.t.Errorf("PageUp over %s in a window %d px high: turned the slide is %t, want %t", panel, height, got, want)
+		for _, c := range []struct {
+			height, scrollTop int64
+			key               string
+			want              bool
+		}{
+			{1440, 0, "PageUp", true},
+			{120, 0, "PageUp", true},
+			{120, 0, "PageDown", false},
+			{120, 9999, "PageUp", false},
+			{120, 9999, "PageDown", true},
+		} {
+			p.resize([2]int64{1280, c.height})
+			evaluate[any](p, fmt.Sprintf(`(e => { e.showPopover(); e.scrollTop = %d; })(document.querySelector(%q))`, c.scrollTop, panel))
+			if got := p.isShortcut(fmt.Sprintf("key: %q", c.key)); got != c.want {
+				p.t.Errorf("%s over %s, scrolled to %d in a window %d px high: isShortcut = %t, want %t",
+					c.key, panel, c.scrollTop, c.height, got, c.want)
 			}
 			p.send(kb.Escape)
 		}

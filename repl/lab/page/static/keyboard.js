@@ -19,13 +19,15 @@ export const wasClicked = control => clicked.has(control);
 
 /**
  * Reports whether an open panel keeps a key from the page. A presenter's clicker, which sends PageDown and PageUp, must still work
- * over a long answer, and over the help or a menu that has nothing to scroll.
+ * over a long answer, and over the help or a menu that can't scroll any further.
  * @param {Element} panel
  * @param {string} key
  */
 function keepsKey(panel, key) {
   if (panel.id === 'answer') return false;
-  if (key.startsWith('Page') && panel.matches('#guide, nav')) return panel.scrollHeight > panel.clientHeight;
+  if (!panel.matches('#guide, nav')) return true;
+  if (key === 'PageUp') return panel.scrollTop >= 1; // on a zoomed page, scrollTop has fractions
+  if (key === 'PageDown') return panel.scrollHeight - panel.clientHeight - panel.scrollTop > 1;
   return true;
 }
 
