@@ -1,11 +1,17 @@
 package clustertest
 
 import (
+	"context"
 	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
 	"parking/node"
 	"parking/node/core/join"
 	"parking/node/lab/simcluster"
@@ -33,6 +39,46 @@ func TestScriptAtItsJoinAddressUsesNeighbour(t *testing.T) {
 		mustEnter(t, d.cluster("gary", "harry")[0], "ONE")
 
 		script := d.await(d.launchScript("larry", false))
+
+		wantVehicles(t, script, 1)
+	})
+}
+
+// A memberGreeter calls onHello before it replies to a Hello from a node that it already lists as a member.
+type memberGreeter struct {
+	wireconnect.PeerHandler
+	onHello func()
+}
+
+func (g memberGreeter) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
+	reply, err := g.PeerHandler.Hello(ctx, req)
+	if err == nil && reply.Msg.GetListed() {
+		g.onHello()
+	}
+	return reply, err
+}
+
+// On a busy machine, a script can stall just after joining, so that its Hellos time out before it has the Raft log. It
+// must still wait for the log, rather than conclude that its neighbours have no vehicles.
+func TestScriptAtItsJoinAddressSurvivesStall(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		stall := sync.OnceFunc(func() {
+			host := l.get("larry").host
+			host.Freeze(true)
+			time.AfterFunc(time.Second, func() { host.Freeze(false) })
+		})
+		stallScript := func() {
+			if l.get("larry") != nil {
+				stall()
+			}
+		}
+		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+		l.beforeRun = func(n *testNode) {
+			n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return memberGreeter{h, stallScript} })
+		}
+		mustEnter(t, l.cluster("gary", "harry")[0], "ONE")
+
+		script := l.await(l.launchScript("larry", false))
 
 		wantVehicles(t, script, 1)
 	})

@@ -191,7 +191,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if j.joinsItself && j.Replica.Spaces().Taken == 0 {
+	if j.joinsItself && !j.awaitVehicle(ctx) {
 		return j.errOnlySelf()
 	}
 	j.Ledger.Open()

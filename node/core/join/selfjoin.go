@@ -70,3 +70,13 @@ func (j *Joiner) mayGetVehicle(ctx context.Context, neighbours []cluster.Neighbo
 		return err == nil && !bytes.Equal(reply.Msg.GetVehicles(), empty[:])
 	})
 }
+
+// awaitVehicle reports whether this node has a vehicle after joining. If it has none, it first gives the Raft log another
+// chance to arrive, because pullAll doesn't wait for the log if the members are slow to answer Hello.
+func (j *Joiner) awaitVehicle(ctx context.Context) bool {
+	others := j.View.Others()
+	if j.Replica.Spaces().Taken == 0 && j.hasSharedLog() && len(others) > 0 {
+		_ = j.Ledger.PullFrom(ctx, others[0]) // a failure leaves the lot empty
+	}
+	return j.Replica.Spaces().Taken > 0
+}
