@@ -103,6 +103,8 @@ func (s *screen) Flush() error {
 	}
 	for ; len(spans) > 0; spans = spans[3:] {
 		row := menuRow{entry: spans[0], description: spans[1], scrollbar: spans[2]}
+		row.entry.text = dropEmojiStyle(row.entry.text)
+		row.description.text = dropEmojiStyle(row.description.text)
 		row.description.color = greyText
 		if strings.HasPrefix(row.entry.text, selectionMark) {
 			row.entry.color = selectedColor
@@ -113,6 +115,12 @@ func (s *screen) Flush() error {
 	s.redraw()
 	s.drawn <- struct{}{}
 	return nil
+}
+
+// dropEmojiStyle removes the variation selector that turns a character such as a heart into an emoji, because terminals
+// disagree on how wide that is. go-prompt has allowed two columns for it, so spaces make up the difference.
+func dropEmojiStyle(text string) string {
+	return runewidth.FillRight(strings.ReplaceAll(text, "\ufe0f", ""), runewidth.StringWidth(text))
 }
 
 // redraw prints any pending events and repaints the input line and menu below them.

@@ -219,6 +219,7 @@ func TestBeginningOfSavedLot(t *testing.T) {
 		`{"format":"parking"}`: false, `{"format":1}`: false, `{"a":{"format":"parking lot"}}`: false, `{"Format":"parking lot"}`: false,
 		`{"a":tru,"format":"parking lot"}`: true, `Dear Harry, {"format":"parking lot"}`: false,
 		"\u00a0" + exampleLot: true, `{"a":NaN,"format":"parking lot"}`: true,
+		`{"a":NULL,"format":"parking lot"}`: true, `{"a":Infinity,"format":"parking lot"}`: true,
 	} {
 		if got := Recognize(strings.NewReader(text)); got != want {
 			t.Errorf("%.60q begins like a saved lot: %v", text, got)
