@@ -43,8 +43,7 @@ func (r *Refusal) Unwrap() error { return r.Code }
 
 // CodeOf returns the [Code] that err wraps. It defaults to [Refused], even if err is nil.
 func CodeOf(err error) Code {
-	var c Code
-	if errors.As(err, &c) {
+	if c, ok := errors.AsType[Code](err); ok {
 		return c
 	}
 	return Refused

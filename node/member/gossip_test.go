@@ -136,8 +136,7 @@ func (g *group) send(text string) {
 
 // await sleeps for d and returns the messages received since the last call.
 func (g *group) await(d time.Duration) map[string][]message {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	received := g.received

@@ -67,7 +67,8 @@ func readStat(path string) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]) // the name may contain any character
+	_, afterName, _ := bytes.CutLast(stat, []byte(")")) // the name may contain any character
+	fields := bytes.Fields(afterName)
 	if len(fields) < 20 {
 		return nil, fmt.Errorf("%s is incomplete", path)
 	}

@@ -158,8 +158,7 @@ func (l *lab) sees(members ...string) {
 }
 
 func (l *lab) sleep(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (l *lab) wantView(what, want string) {

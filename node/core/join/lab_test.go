@@ -304,8 +304,7 @@ func (l *lab) found(name string, at uint64) *node {
 }
 
 func (l *lab) sleep(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // takeLog returns and clears the log of calls that the Joiner has made to its fakes.

@@ -122,14 +122,12 @@ func TestPushesLeaveNoGap(t *testing.T) {
 			d.write(size)
 			time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond)
 		}
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		for _, g := range nodes {
 			g.isLossy = false
 		}
 		d.write(1)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		for i, g := range nodes {
 			if made := d.store.OwnChanges(); g.has != made || g.pulls == 0 {
 				d.t.Errorf("node %d has %d of %d mutations after %d pulls", i, g.has, made, g.pulls)

@@ -198,8 +198,7 @@ func (l *lab) change(f func()) {
 
 // sleep waits for d and then for all goroutines to block.
 func (l *lab) sleep(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (n *node) neighbours() (all []cluster.Neighbour, err error) {

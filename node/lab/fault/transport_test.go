@@ -152,8 +152,7 @@ func TestManyLatePackets(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			time.Sleep(time.Second)
-			synctest.Wait()
+			synctest.Sleep(time.Second)
 			if got, want := int(sent.sent.Swap(0)), min(count, maxLate); got != want {
 				t.Errorf("round %d: %d of %d packets left, want %d", round, got, count, want)
 			}

@@ -436,8 +436,7 @@ func TestHubRests(t *testing.T) {
 		last := h.last
 		h.leave()
 		for _, follows := range []bool{true, false} {
-			time.Sleep(idleTimeout * 2 / 3)
-			synctest.Wait()
+			synctest.Sleep(idleTimeout * 2 / 3)
 			if got := n.Bus.Applied.HasListeners(); got != follows {
 				t.Errorf("%v after the last reader went, the hub follows the node: %v", idleTimeout*2/3, got)
 			}

@@ -210,8 +210,7 @@ func TestSlowReceiver(t *testing.T) {
 		}
 		n.run(2, true)
 		close(reads)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if len(events) > 10*maxListed {
 			t.Errorf("the tracer kept %d events", len(events))
 		}

@@ -61,7 +61,7 @@ func endsEarly(content []byte) bool {
 }
 
 // explainSyntaxError returns the offset and likely cause of a syntax error. For a multi-byte character, encoding/json
-// reports the first byte in Go 1.26 and the last from Go 1.27 on.
+// reports the last byte.
 func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason string) {
 	const longestValue = 80 // bytes to look back, since a string with a bad closing quote runs on to the next one
 	at = max(int(syntax.Offset)-1, 0)
