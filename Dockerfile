@@ -9,7 +9,7 @@
 # With BuildKit, the compiler runs on the platform of this machine and can build for
 # another platform. The classic builder does not set BUILDPLATFORM, so it can only
 # build for this machine.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -55,18 +55,26 @@ need() (
 		[[ $EUID == 0 && $(command -v apt-get) ]] || fail "$program is missing; on Debian: sudo apt-get install $package"
 		[ -e "$scratch/apt.updated" ] || apt-get update -qq
 		touch "$scratch/apt.updated"
-		flags=(-y -qq)
-		[ "$package" != npm ] || flags+=(--no-install-recommends) # it recommends hundreds of packages
 		# At this runlevel no package starts a service.
-		RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install "${flags[@]}" "$package" >/dev/null
+		RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$package" >/dev/null
 	done
 )
 
+oldest_node=26
+
+has_node() {
+	command -v node >/dev/null && command -v npm >/dev/null && [ "$(node -p 'parseInt(process.versions.node) + ""')" -ge $oldest_node ]
+}
+
+# need_node doesn't install Node, because Debian's is too old.
+need_node() { has_node || fail "this step needs Node $oldest_node or newer, with npm; install it from https://nodejs.org"; }
+
 # need_browser also fetches axe-core, with which the tests check the accessibility of pages.
 need_browser() {
-	need chromium node:nodejs npm
+	need chromium
+	need_node
 	export AXE_CORE=$scratch/package/axe.min.js
-	[ -e "$AXE_CORE" ] || (cd "$scratch" && npm pack --silent axe-core@4.14.1 && tar xzf axe-core-*.tgz)
+	[ -e "$AXE_CORE" ] || (cd "$scratch" && npm pack --silent axe-core@4.14.2 && tar xzf axe-core-*.tgz)
 }
 
 # forbid_skips makes each test fail that would skip itself because this system lacks something. Such tests need root.
@@ -89,7 +97,7 @@ unusual_user() {
 	export TMPDIR=$macos_temp/ GOTMPDIR=$macos_temp/more
 }
 
-golangci() { go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run "$@"; }
+golangci() { go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run "$@"; }
 
 # go_test leaves vet to the linter.
 go_test() { go test -count=1 -vet=off -timeout 30m "$@"; }

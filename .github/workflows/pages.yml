@@ -12,7 +12,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x # keep this in step with go.mod
+          go-version: 1.27.x # keep this in step with go.mod
           check-latest: true
       - run: go run ./cmd/site site
       - uses: actions/upload-pages-artifact@v5

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           # Keep this in step with go.mod. Only the latest patch release has all of the standard library's security fixes.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false # build what users download from source, not from another run's cache
       - uses: goreleaser/goreleaser-action@v7

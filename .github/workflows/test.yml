@@ -8,7 +8,7 @@ permissions:
   contents: read
 env:
   # Keep this in step with go.mod. go-version-file would install the .0 release, which has none of the security fixes.
-  GO_VERSION: 1.26.x
+  GO_VERSION: 1.27.x
 jobs:
   quick:
     strategy:
@@ -25,7 +25,7 @@ jobs:
           check-latest: true
       - uses: actions/setup-node@v5 # without Node, the JavaScript checks would be skipped
         with:
-          node-version: 24
+          node-version: 26
       - run: .ci/run quick
 
   race:

@@ -12,7 +12,7 @@ type Program struct {
 	Die     func(why string) // prints why, if not empty, and exits abruptly, like kill -9
 }
 
-// Line returns a line such as "parking 1.2.3 (0588681abcde) go1.26 linux/amd64".
+// Line returns a line such as "parking 1.2.3 (0588681abcde) go1.27 linux/amd64".
 func (p Program) Line() string {
 	return fmt.Sprintf("parking %s %s %s/%s", p.VersionAndCommit(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

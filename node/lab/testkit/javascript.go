@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// oldestNode is the first major Node.js version with every API that the pages use.
-const oldestNode = 20
+// oldestNode is the major version of Node.js that the project requires. Keep it in step with .ci/lib.sh.
+const oldestNode = 26
 
 // RunJavaScript runs test files with "node --test", in [Env] plus env. A numeric PARKING_TEST_SEED is passed as SEED. The
 // test is skipped if Node.js is missing or too old.
@@ -22,7 +22,7 @@ func RunJavaScript(t testing.TB, files []string, env ...string) {
 	found, err := exec.Command("node", "-p", "parseInt(process.versions.node) + ' ' + process.execPath").Output()
 	version, node, _ := strings.Cut(strings.TrimSpace(string(found)), " ")
 	if major, _ := strconv.Atoi(version); major < oldestNode {
-		what := fmt.Sprintf("Node %d or newer (Debian: nodejs)", oldestNode)
+		what := fmt.Sprintf("Node %d or newer", oldestNode)
 		Needs(t, what, cmp.Or(err, errors.New("this is Node "+version)))
 	}
 	c := exec.Command(node, append([]string{"--test", "--test-reporter=spec"}, files...)...)
