@@ -155,6 +155,9 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 	if err := n.Life.Await(ctx); err != nil {
 		return event.Command{}, err
 	}
+	if err := n.checkNewPlates(r.Movements); err != nil {
+		return event.Command{}, err
+	}
 	c := event.Command{
 		Name:       replica.CommandName(r, m),
 		Plate:      m.Plate,
