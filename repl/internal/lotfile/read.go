@@ -151,13 +151,8 @@ func Recognize(r io.Reader) bool {
 }
 
 func beginsLikeSavedLot(content []byte) bool {
-	content = bytes.TrimSpace(content)
-	if !bytes.HasPrefix(content, []byte("{")) {
-		return false
-	}
-	hasFormat := func(object []byte) bool { return gjson.GetBytes(object, "format").Raw == strconv.Quote(Format) }
-	// gjson loses its place at a value such as NaN or NULL, but skips anything that starts with a digit.
-	return hasFormat(content) || hasFormat(bytes.ReplaceAll(content, []byte("N"), []byte("0")))
+	isObject := bytes.HasPrefix(bytes.TrimSpace(content), []byte("{"))
+	return isObject && gjson.GetBytes(content, "format").Raw == strconv.Quote(Format)
 }
 
 func checkVehicle(v lot.Vehicle) error {

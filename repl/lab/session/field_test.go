@@ -25,6 +25,7 @@ func TestTrueFields(t *testing.T) {
 		`.vehicles.#.conflicts|@flatten|#.node = ["b"]`, `.vehicles.@reverse.0.gate = 2`, `.@dig:gate = [1,2]`, `.none.@dig:gate = []`,
 		`.{node,"all":spaces.total} = {"node":"a","all":9}`, `.[node,!1] = ["a",1]`, `.vehicles.#.{gate} = [{"gate":1},{"gate":2}]`,
 		`.spaces.tot* = 9`, `.node = ...`, `.vehicles.#.gate = [..., 2] # "..." ...`, `.spaces = {"total": ...}`, `.vehicles.1.plate = "..."`,
+		`.vehicles.#(gate!=null)#|# = 2`, `.vehicles.#(gate!="")#.gate = [1,2]`,
 	} {
 		if err := checkField(t, text); err != nil {
 			t.Error(err)
