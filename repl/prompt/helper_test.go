@@ -161,7 +161,7 @@ func suggest(before string) (word string, all []Suggestion) {
 		return word, similar(word)
 	}
 	if strings.HasPrefix(before, "like ") {
-		return word, matching(word, []Suggestion{{"I❤\ufe0fNY", "a heart"}, {"1\ufe0f\u20e3st", "a keycap"}, {"plain", "no emoji"}})
+		return word, matching(word, []Suggestion{{"I❤\ufe0fNY", "a heart"}, {"1\ufe0f\u20e3st", "a keycap"}, {"none", "no emoji"}})
 	}
 	if strings.Count(before, `"`)%2 == 1 {
 		word = before[strings.LastIndex(before, `"`)+1:]

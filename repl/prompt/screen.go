@@ -48,7 +48,17 @@ type screen struct {
 // A span is a run of text in one colour. The colour is a list of SGR parameters, each preceded by a semicolon.
 type span struct{ text, color string }
 
-func (s span) width() int { return runewidth.StringWidth(s.text) }
+func (s span) width() int { return textWidth(s.text) }
+
+// textWidth ignores the variation selector that turns a character such as a heart into an emoji. runewidth would count
+// two columns for the pair, but terminals such as tmux draw it in one, which is also what cursorAt assumes.
+func textWidth(text string) int { return runewidth.StringWidth(strings.ReplaceAll(text, "\ufe0f", "")) }
+
+// padTo replaces the spaces at the end of text with as many as it needs to fill width columns.
+func padTo(text string, width int) string {
+	text = strings.TrimRight(text, " ")
+	return text + strings.Repeat(" ", max(0, width-textWidth(text)))
+}
 
 type menuRow struct{ entry, description, scrollbar span }
 
@@ -101,10 +111,13 @@ func (s *screen) Flush() error {
 		s.entry = span{spans[len(spans)-2].text, s.prompt.color}
 		spans = spans[:len(spans)-2]
 	}
+	widest := 0
+	for _, e := range s.completer.drawnMenu.entries {
+		widest = max(widest, textWidth(e.Text))
+	}
 	for ; len(spans) > 0; spans = spans[3:] {
 		row := menuRow{entry: spans[0], description: spans[1], scrollbar: spans[2]}
-		row.entry.text = dropEmojiStyle(row.entry.text)
-		row.description.text = dropEmojiStyle(row.description.text)
+		row.entry.text = padTo(row.entry.text, 1+widest+1) // go-prompt pads it too, but doesn't measure with textWidth
 		row.description.color = greyText
 		if strings.HasPrefix(row.entry.text, selectionMark) {
 			row.entry.color = selectedColor
@@ -115,12 +128,6 @@ func (s *screen) Flush() error {
 	s.redraw()
 	s.drawn <- struct{}{}
 	return nil
-}
-
-// dropEmojiStyle removes the variation selector that turns a character such as a heart into an emoji, because terminals
-// disagree on how wide that is. go-prompt has allowed two columns for it, so spaces make up the difference.
-func dropEmojiStyle(text string) string {
-	return runewidth.FillRight(strings.ReplaceAll(text, "\ufe0f", ""), runewidth.StringWidth(text))
 }
 
 // redraw prints any pending events and repaints the input line and menu below them.
@@ -167,14 +174,14 @@ func (s *screen) layoutRow(row menuRow, column int) string {
 // truncate fits text into width columns with an ellipsis, preserving the one-space padding on either side.
 func truncate(text string, width int) string {
 	switch {
-	case runewidth.StringWidth(text) <= width:
+	case textWidth(text) <= width:
 		return text
 	case width <= len(" ... "):
 		return ""
 	}
 	text = strings.TrimRight(text, " ")
 	text = runewidth.Truncate(text, width-1, "...")
-	return runewidth.FillRight(text, width)
+	return padTo(text, width)
 }
 
 // drawFinalLine repaints a submitted or abandoned line without its menu, and leaves the cursor below it.
