@@ -71,11 +71,12 @@ func (j *Joiner) mayGetVehicle(ctx context.Context, neighbours []cluster.Neighbo
 	})
 }
 
-// awaitVehicle reports whether this node has a vehicle after joining. If it has none, it first gives the Raft log another
-// chance to arrive, because pullAll doesn't wait for the log if the members are slow to answer Hello.
+// awaitVehicle reports whether this node has a vehicle after joining. If it has none, it first waits for the Raft log,
+// which pullAll does only if a member answers Hello in time.
 func (j *Joiner) awaitVehicle(ctx context.Context) bool {
 	others := j.View.Others()
-	if j.Replica.Spaces().Taken == 0 && j.hasSharedLog() && len(others) > 0 {
+	hasWaited := len(j.syncState.unsynced) > 0
+	if j.Replica.Spaces().Taken == 0 && j.hasSharedLog() && len(others) > 0 && !hasWaited {
 		_ = j.Ledger.PullFrom(ctx, others[0]) // a failure leaves the lot empty
 	}
 	return j.Replica.Spaces().Taken > 0
