@@ -65,6 +65,9 @@ func endsEarly(content []byte) bool {
 func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason string) {
 	const longestValue = 80 // bytes to look back, since a string with a bad closing quote runs on to the next one
 	at = max(int(syntax.Offset)-1, 0)
+	if strings.HasPrefix(syntax.Error(), "invalid escape sequence") { // the offset is at its end, which may be on the next line
+		return max(strings.LastIndexByte(text[:at], '\\'), 0), syntax.Error()
+	}
 	for at > 0 && !utf8.RuneStart(text[at]) {
 		at--
 	}

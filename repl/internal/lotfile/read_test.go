@@ -136,6 +136,8 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 		{`"2026-03-01T11:59:00Z"`, `2026`, `line 12 at ABC 123: the field "since" is not a time`},
 		{`"gate": 1`, `"Gate": "1"`, `line 10 at ABC 123: the field "gate" cannot be a string; write it as in "gate":1`},
 		{`"gate": 1`, `"gate": 1, "conflicts": [2]`, `line 10 at ABC 123: the field "conflicts" cannot be a number`},
+		{`123"`, `123\u"`, "line 9: invalid escape sequence"},
+		{`123"`, `\q"`, "line 9: invalid escape sequence"},
 		{`"gate": 1`, `"gate": 0`, "line 8 at ABC 123: gate 0"},
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
