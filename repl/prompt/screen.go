@@ -52,7 +52,9 @@ func (s span) width() int { return textWidth(s.text) }
 
 // textWidth ignores the variation selector that turns a character such as a heart into an emoji. runewidth would count
 // two columns for the pair, but terminals such as tmux draw it in one, which is also what cursorAt assumes.
-func textWidth(text string) int { return runewidth.StringWidth(strings.ReplaceAll(text, "\ufe0f", "")) }
+func textWidth(text string) int { return runewidth.StringWidth(withoutSelectors(text)) }
+
+func withoutSelectors(text string) string { return strings.ReplaceAll(text, "\ufe0f", "") }
 
 // padTo replaces the spaces at the end of text with as many as it needs to fill width columns.
 func padTo(text string, width int) string {
@@ -180,7 +182,7 @@ func truncate(text string, width int) string {
 		return ""
 	}
 	text = strings.TrimRight(text, " ")
-	text = runewidth.Truncate(text, width-1, "...")
+	text = runewidth.Truncate(withoutSelectors(text), width-1, "...")
 	return padTo(text, width)
 }
 

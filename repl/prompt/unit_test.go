@@ -102,7 +102,7 @@ func TestShortenMenuText(t *testing.T) {
 		want  string
 	}{
 		{" abcdefgh ", 10, " abcdefgh "}, {" abcdefgh ", 9, " abcd... "}, {" abcdefgh ", 6, " a... "}, {" abcdefgh ", 5, ""}, {" abcdefgh ", -1, ""},
-		{" 東京東京東京 ", 10, " 東京...  "}, {"", 0, ""},
+		{" 東京東京東京 ", 10, " 東京...  "}, {"", 0, ""}, {" " + strings.Repeat("❤\ufe0f", 8) + " ", 9, " ❤❤❤❤... "},
 	} {
 		if got := truncate(c.text, c.width); got != c.want {
 			t.Errorf("%q in %d columns: %q, want %q", c.text, c.width, got, c.want)
