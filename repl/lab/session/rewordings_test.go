@@ -393,3 +393,11 @@ func TestMessagesOfRelease060(t *testing.T) {
 		}
 	}
 }
+
+// A session may compare the whole "error" field, so even a phrase that was only appended needs a row.
+func TestOldRefusalOfNewerPlate(t *testing.T) {
+	const old = "the plate has the unprintable character U+1FAE9; it has 1 to 16 printable ones"
+	if got := wordingOf("0.7.0", old+" from Unicode 15 or earlier"); got != old {
+		t.Errorf("translating the refusal of a newer plate for 0.7.0: got %q, want %q", got, old)
+	}
+}
