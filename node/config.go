@@ -58,6 +58,7 @@ type Config struct {
 
 	Join     []string    // HOST:PORT addresses of nodes to join
 	MustJoin bool        // make Run fail if a node in Join is unreachable, rather than start alone
+	Guest    bool        // under Raft, never take the vote of a member that may return
 	Lookup   join.Lookup // resolves host names in Join; if nil, the system's resolver is used
 	Seeds    Seeds       // if non-nil, supplies more nodes to join
 

@@ -95,6 +95,7 @@ func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Cloc
 			Replica:       p.Replica,
 			Journal:       journal,
 			Initial:       initial,
+			IsGuest:       n.cfg.Guest,
 			View:          p.View,
 			Links:         p.Links,
 			Bus:           p.Bus,

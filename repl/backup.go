@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -11,9 +12,39 @@ import (
 	"syscall"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
-// A backup is a copy of the file that save is about to replace. savepolicy.go decides when to make one.
+// ReplaceKeepingOld is like [ReplaceFile], but first backs up a file that has other content. It returns a note for the user
+// if it has made a backup.
+func ReplaceKeepingOld(path string, content []byte, permissions fs.FileMode) (note string, err error) {
+	return replaceWithBackup(path, path, permissions, writeBytes(content), func() string {
+		old, err := os.ReadFile(path)
+		isRedundant := err == nil && (len(old) == 0 || bytes.Equal(old, content))
+		if isRedundant || errors.Is(err, fs.ErrNotExist) {
+			return ""
+		}
+		return "differs from the new one"
+	})
+}
+
+// replaceWithBackup is like streamToFile, but backs up the old file if whyKeep gives a reason. It asks as late as it can,
+// because another process may have replaced the file in the meantime. name is the path as the user typed it.
+func replaceWithBackup(
+	name, path string, permissions fs.FileMode, write func(io.Writer) error, whyKeep func() string,
+) (note string, err error) {
+	b := &backup{path: path}
+	err = streamToFile(path, permissions, write, func() error { return b.create(whyKeep()) })
+	if err != nil {
+		b.discard()
+	}
+	if b.suffix != "" {
+		note = fmt.Sprintf("note: kept the old file as %s because it %s", spelling.Printable(cmp.Or(b.target, name)+b.suffix), b.reason)
+	}
+	return note, err
+}
+
+// A backup is a copy of a file that is about to be replaced.
 type backup struct {
 	path     string      // the file to be replaced
 	original fs.FileInfo // that file, when it was copied
@@ -22,8 +53,12 @@ type backup struct {
 	suffix   string      // while the copy exists, what its name adds to path or target
 }
 
-// create copies the old file. Renaming it would leave no FILE after a crash, and not every file system has hard links.
+// create copies the old file, unless reason is empty. Renaming it would leave no FILE after a crash, and not every file system
+// has hard links.
 func (b *backup) create(reason string) error {
+	if reason == "" {
+		return nil
+	}
 	b.reason = reason
 	suffix, err := b.copyToFreeName(b.path)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
@@ -84,6 +119,6 @@ func (b *backup) copyToNewFile(path string) error {
 		_ = os.Remove(path)
 		return err
 	}
-	syncParent(path) // before the original is replaced
+	SyncParent(path) // before the original is replaced
 	return nil
 }

@@ -182,6 +182,12 @@ func (c candidate) quotedText(quote rune) (text string, ok bool) {
 	return opening + text, true
 }
 
+// Quote returns word as it must be typed to form a single argument.
+func Quote(word string) string {
+	text, _ := candidate{word: word}.quotedText(0) // fails only inside an open quote
+	return text
+}
+
 // needsQuotes reports whether the parser or a command would misread the word without quotes.
 func needsQuotes(word string) bool {
 	if _, err := time.ParseDuration(word); err == nil || word == "" || word[0] == '#' {

@@ -18,8 +18,9 @@ var cookieCommand = &Command{
 	Help:    "show or change the cookie",
 	Example: "cookie rotate",
 	More: `"rotate" gives all nodes a new cookie while they run: a random one, or the one in FILE. Each node writes it ` +
-		"into its cookie file. If a node got its cookie from a flag or a variable, the answer names this node, because " +
-		`you must change the cookie there yourself. "accept" is for a node that was away during a rotation: it reads the ` +
+		"into its cookie file, and keeps the old one beside it, with the suffix .bak. If a node got its cookie from a flag " +
+		`or a variable, the answer names this node, because you must change the cookie there yourself. ` +
+		`"accept" is for a node that was away during a rotation: it reads the ` +
 		"new cookie from FILE, or from its own cookie file, and joins again. parking never prints the cookie.",
 	group:         manageNodes,
 	maxArgs:       2,
@@ -30,15 +31,17 @@ var cookieCommand = &Command{
 
 var cookieVerbs = []string{"rotate", "accept"}
 
-// absolutePathAdvice is for errors about a relative FILE. They must not echo FILE, in case the user typed the cookie itself.
-const absolutePathAdvice = "give its whole path, as in /run/secrets/cookie, and never the cookie itself"
+// namesCookieFile reports whether the line makes its node read a cookie from a file of the user's choice.
+func (l CommandLine) namesCookieFile() bool {
+	return l.Name() == "cookie" && len(l.Args) == 2 && slices.Contains(cookieVerbs, l.Args[0])
+}
 
 // resolveCookieFile is the terminal side of "cookie". It makes FILE absolute before forwarding the line, because the
 // node shares the terminal's machine but not necessarily its working directory.
 func resolveCookieFile(c *call) (answer, error) {
 	s := c.shell
 	line := c.CommandLine
-	if len(c.Args) == 2 && slices.Contains(cookieVerbs, c.Args[0]) && !filepath.IsAbs(c.Args[1]) {
+	if line.namesCookieFile() && !filepath.IsAbs(c.Args[1]) {
 		path, err := s.expandHome(c.Args[1], c.lastArgQuoted)
 		if err == nil {
 			path, err = filepath.Abs(path)
@@ -46,11 +49,11 @@ func resolveCookieFile(c *call) (answer, error) {
 		if err == nil {
 			_, err = os.Stat(path)
 		}
-		if err != nil {
-			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; %s", FileCause(err), absolutePathAdvice)
+		if err != nil { // don't echo FILE, in case the user typed the cookie itself
+			return answer{}, lot.Refuse(lot.Usage,
+				"cannot read the new cookie: %v; give its whole path, as in /run/secrets/cookie, and never the cookie itself", FileCause(err))
 		}
-		word, _ := candidate{word: path}.quotedText(0) // fails only inside an open quote
-		line = Parse("cookie " + c.Args[0] + " " + word)
+		line = Parse("cookie " + c.Args[0] + " " + Quote(path))
 	}
 	return answer{}, s.Session.Exec(c.ctx, line, s.Options, s.Out, s.Remarks)
 }
@@ -68,9 +71,6 @@ func manageCookie(c *call) (answer, error) {
 	if len(c.Args) == 2 {
 		// A cookie typed on the command line would end up in the history, so it must come from a file.
 		path := c.Args[1]
-		if !filepath.IsAbs(path) { // typed on a live page, which has no working directory
-			return answer{}, lot.Refuse(lot.Usage, "%s reads the file: %s", c.node.Name(), absolutePathAdvice)
-		}
 		var err error
 		if text, err = cookie.Read(path); err != nil {
 			return answer{}, lot.Refuse(lot.Usage, "%s", Plain(err))

@@ -8,7 +8,7 @@
 //
 //  1. Package console passes the line to [Shell.Exec].
 //  2. [Parse] strips any node prefix, splits the rest into words and looks up the command.
-//  3. [Reach.Route] picks the node, as described below.
+//  3. [CommandLine.Route] picks the node, as described below.
 //  4. If the command needs the terminal's state or files, the Shell calls its runAtTerminal function. Otherwise it
 //     hands the line to its Session: either the Engine itself, or an attach.Client that relays it over a Unix socket.
 //  5. [Engine.Exec] waits until the node is ready and calls the command's run function, which operates on the [Node].
@@ -21,13 +21,11 @@
 // In "gary> read", the prefix selects the node. Route only decides on a name. How that name is resolved depends on where
 // the line was entered:
 //
-//   - At a prompt, the Shell gets a Session from its [Connector] and swaps it in for one command or, after a bare
-//     "gary>", until the user quits (visit.go). The usual Connector is host.ConnectHere, which finds gary in this
+//   - At a prompt or in a script, the Shell gets a Session from its [Connector] and swaps it in for one command or, after a
+//     bare "gary>", until "quit" (visit.go). The usual Connector is host.ConnectHere, which finds gary in this
 //     machine's runtime directory, dials its socket and checks that it belongs to the same lot.
 //   - On a node's live page, [ExecFromPage] passes the name to node.Node.ExecOn, which looks gary up in the member list
 //     and sends it the line over the network. There, [ExecForPage] hands it straight to the Engine.
-//   - With -c, -f, a pipe or "source", the line stays on the current node and prints a note. A line that would stop the
-//     wrong node is refused.
 //
 // # Finding a command
 //

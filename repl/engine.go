@@ -28,18 +28,8 @@ type Engine struct {
 	// IsInTab is set when the whole cluster runs in a browser tab.
 	IsInTab bool
 
-	// HasSkippedLot is set if, when its name was chosen, the node skipped a lot in --data that it couldn't open. That may
-	// have happened in an earlier run.
-	HasSkippedLot bool
-
-	// FoundOnlyItself, if non-nil, reports whether this is a script whose --join node is down, and which got the lot
-	// from a neighbour or its --data instead.
-	FoundOnlyItself func() bool
-
 	// Typed, if non-nil, publishes commands and their answers to live pages.
 	Typed *event.Topic[news.Typed]
-
-	saved savedState
 }
 
 // Exec implements Session.
@@ -52,8 +42,7 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if line.Command == nil {
 		return line.Err
 	}
-	_, line, err = OwnNode.Route(e.Node.Name(), line, remarks) // live pages of older releases don't strip prefixes
-	if err != nil {
+	if err := line.CheckNode(e.Node.Name()); err != nil {
 		return err
 	}
 	if line.Text == joiningQuery {

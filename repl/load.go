@@ -3,6 +3,7 @@ package repl
 import (
 	"cmp"
 	"compress/gzip"
+	"crypto/sha256"
 	"encoding/base64"
 	"io"
 	"os"
@@ -60,11 +61,18 @@ func sendSavedLot(c *call) (answer, error) {
 	b.WriteString("load " + inlineFilePrefix)
 	encoder := base64.NewEncoder(base64.RawStdEncoding, &b)
 	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
-	_, err = io.Copy(compressor, content())
+	hash := sha256.New()
+	_, err = io.Copy(io.MultiWriter(compressor, hash), content())
 	if err := cmp.Or(err, compressor.Close(), encoder.Close()); err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
 	}
-	err = s.Session.Exec(c.ctx, Parse(b.String()), s.Options, s.Out, s.Remarks)
+	target, err := c.queryVersion()
+	if err == nil {
+		err = s.Session.Exec(c.ctx, Parse(b.String()), s.Options, s.Out, s.Remarks)
+	}
+	if err == nil {
+		s.loaded = append(s.loaded, loadedFile{lotfile.Hash(hash.Sum(nil)), target.Incarnation})
+	}
 	if lot.CodeOf(err) == lot.Usage {
 		if problem, isAboutFile := strings.CutPrefix(err.Error(), strconv.Quote(placeholderFileName)); isAboutFile {
 			err = lot.Refuse(lot.Usage, "%q%s", name, problem)
@@ -113,9 +121,6 @@ func loadLot(c *call) (answer, error) {
 	}
 	if r.Dropped > 0 {
 		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)
-	}
-	if now := c.node.Read(); r.Present == 0 && now.Spaces.Taken == r.Loaded { // the lot matches the file, so it counts as saved
-		c.engine.saved.set(fingerprintOf(now, saved.Gates))
 	}
 	c.warnIfOver(r.Spaces)
 	text := Count(r.Loaded, "vehicle") + " loaded"

@@ -79,6 +79,9 @@ func showStatus(c *call) (answer, error) {
 		{field{"queue_depth", s.Queue}, "queue", Count(s.Queue, "change")},
 		{field{"uptime_seconds", s.Uptime.Seconds()}, "up", formatAge(s.Uptime)},
 	}
+	if c.Text == versionQuery {
+		cells = append(cells, cell{field: field{"cloud", s.Cloud}})
+	}
 	if s.Data != "" {
 		cells = append(cells, plainCell("data", s.Data, "data"))
 	}

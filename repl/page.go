@@ -29,18 +29,22 @@ type PageReply struct {
 func ExecFromPage(
 	ctx context.Context, at, typed string, execOn func(ctx context.Context, node, line string) (answer string, code lot.Code),
 ) PageReply {
-	name, line, _ := AnyNode.Route(at, Parse(typed), io.Discard) // never fails for AnyNode
+	name, line := Parse(typed).Route(at)
 	answer, code := execOn(ctx, name, line.Text)
 	return PageReply{Node: name, Line: line.Text, OK: code == "", Answer: answer, Code: code}
 }
 
 // ExecForPage is the receiving side of a live page's command. It adapts exec, typically a [Session.Exec], to return the
-// answer and remarks as one string. It refuses commands that reveal a secret, and calls die if exec returns [ErrDie].
+// answer and remarks as one string. It refuses commands that reveal a secret or name a file, and calls die if exec
+// returns [ErrDie].
 func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.Writer) error, die func(why string)) node.Exec {
 	return func(ctx context.Context, typed string) (answer string, code lot.Code) {
 		line := Parse(typed)
 		if line.ShowsSecret() {
 			return `the answer contains the key of the page; type "` + typed + `" in a terminal, where no audience sees it`, lot.Refused
+		}
+		if line.namesCookieFile() { // an Engine refuses the other commands with a FILE, which run at the terminal
+			return `a page can't name a file; type this command at the node's prompt in a terminal`, lot.Refused
 		}
 		var out bytes.Buffer
 		err := exec(ctx, line, Options{Format: Table}, &out, &out)

@@ -18,7 +18,7 @@ const lineEnds = "\r\n\u0085\u2028\u2029"
 // A CommandLine is the result of [Parse].
 type CommandLine struct {
 	Text    string   // the line without its prefix; call syntax is rewritten unless Err is set
-	Prompt  string   // the node in the line's prefix, if any: "larry" for "larry> read". See [Reach.Route]
+	Prompt  string   // the node in the line's prefix, if any: "larry" for "larry> read". See [CommandLine.Route]
 	Command *Command // nil if the line is empty or invalid
 	Args    []string // unquoted
 	Err     error    // syntax error or unknown command

@@ -207,6 +207,7 @@ func writeReading(out io.Writer, name string, r node.Reading, filter vehicleFilt
 			}
 		}
 	})
+	fmt.Fprintln(out, "}")
 }
 
 func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object {

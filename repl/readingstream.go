@@ -9,9 +9,9 @@ import (
 
 // A readingStream incrementally decodes the JSON answer of "read". It relies on "vehicles" being the last field.
 type readingStream struct {
-	node, ledger, digest string
-	age                  float64 // in seconds
-	spaces               struct{ Total int }
+	node, ledger string
+	age          float64 // in seconds
+	spaces       struct{ Total int }
 
 	count int   // vehicles yielded so far
 	err   error // the error that ended the iteration, if any
@@ -26,7 +26,6 @@ func openReading(source io.Reader) (*readingStream, error) {
 	fields := map[json.Token]any{
 		"node":        &r.node,
 		"ledger":      &r.ledger,
-		"digest":      &r.digest,
 		"age_seconds": &r.age,
 		"spaces":      &r.spaces,
 	}

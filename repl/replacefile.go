@@ -18,7 +18,7 @@ import (
 )
 
 // CheckReplaceable guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular
-// file that is empty or recognized by isOwn. kind describes the expected content in errors, as in "a saved lot".
+// file that is writable, and empty or recognized by isOwn. kind describes the expected content in errors, as in "a saved lot".
 func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 	info, err := os.Stat(path)
 	switch {
@@ -31,7 +31,7 @@ func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 	case !info.Mode().IsRegular():
 		return errors.New("it is not a regular file")
 	case info.Size() == 0:
-		return nil
+		return checkWritable(path, info)
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -41,6 +41,21 @@ func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 	if !isOwn(spelling.DecodeText(f)) {
 		return fmt.Errorf("the file exists and is not %s; choose another name, or delete the file", kind)
 	}
+	return checkWritable(path, info)
+}
+
+// checkWritable refuses a read-only file, even for root. A rename would replace it regardless of its permissions.
+func checkWritable(path string, info fs.FileInfo) error {
+	if !info.Mode().IsRegular() {
+		return nil
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err == nil {
+		_ = f.Close()
+	}
+	if errors.Is(err, fs.ErrPermission) || info.Mode().Perm()&0o222 == 0 {
+		return errors.New("it is read-only; choose another name, or make the file writable")
+	}
 	return nil
 }
 
@@ -48,27 +63,35 @@ func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 // new file; an existing one keeps its owner, group and mode as far as the user's rights allow. Errors omit the path; see
 // [FileCause].
 func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
-	return streamToFile(path, permissions, func(w io.Writer) error {
+	return streamToFile(path, permissions, writeBytes(content), func() error { return nil })
+}
+
+func writeBytes(content []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
 		_, err := w.Write(content)
 		return err
-	})
+	}
 }
 
 // streamToFile is the streaming form of [ReplaceFile]. Errors from w are sticky and checked here, so write may ignore them.
-func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error) error {
+// beforeRename is called once the new content is on disk.
+func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error, beforeRename func() error) error {
 	f, target, err := createReplacement(path, permissions)
 	if err != nil {
 		return explainReplaceError(target, err)
 	}
 	defer func() { _ = f.Cleanup() }()
 	w := bufio.NewWriterSize(f, 64<<10)
-	if err := cmp.Or(write(w), w.Flush()); err != nil {
+	if err := cmp.Or(write(w), w.Flush(), f.Sync()); err != nil {
 		return FileCause(err)
+	}
+	if err := beforeRename(); err != nil {
+		return err
 	}
 	if err := f.CloseAtomicallyReplace(); err != nil {
 		return explainReplaceError(target, err)
 	}
-	syncParent(target)
+	SyncParent(target)
 	return nil
 }
 
@@ -89,6 +112,9 @@ func createReplacement(path string, permissions fs.FileMode) (f *renameio.Pendin
 	}
 	if _, err := os.Lstat(target); errors.Is(err, fs.ErrNotExist) && target != path { // /dev/stdout can do that
 		return nil, target, errors.New("it leads to a deleted file; choose another name")
+	}
+	if err := checkWritable(path, old); err != nil {
+		return nil, target, err
 	}
 	f, err = createBeside(target, 0o600)
 	if err == nil {
@@ -134,21 +160,24 @@ func createBeside(target string, permissions fs.FileMode) (*renameio.PendingFile
 	return renameio.NewPendingFile(target, renameio.WithTempDir(parentDir(target)), renameio.WithPermissions(permissions))
 }
 
-// copyAccess gives f, a new private file, the group, permissions and owner of old, the file at path. Each step is best effort,
-// since the user may have the right to only some of them, and the file system may support none. The order matters: the
-// permissions open the file to its group, and giving the file away can forfeit the right to change it.
+// copyAccess gives f, a new private file, the group, permissions and owner of old, the file at path, but never more readers.
+// Each step is best effort, since the user may have the right to only some of them, and the file system may support none. The
+// order matters: the permissions open the file to its group, and giving the file away can forfeit the right to change it.
 func copyAccess(f *os.File, path string, old fs.FileInfo) {
 	const unchanged = -1
 	stat := old.Sys().(*syscall.Stat_t)
-	_ = f.Chown(unchanged, int(stat.Gid))
-	copyACL(f, path)
-	_ = f.Chmod(old.Mode().Perm())
+	mode := old.Mode().Perm()
+	if f.Chown(unchanged, int(stat.Gid)) != nil || copyACL(f, path) != nil {
+		others := mode & (mode >> 3) & 0o007 // the old group's members now count as others
+		mode = mode&0o700 | others
+	}
+	_ = f.Chmod(mode)
 	_ = f.Chown(int(stat.Uid), unchanged)
 }
 
-// syncParent makes path's directory entry survive a power cut. It is best effort: a directory may be writable but not
+// SyncParent makes path's directory entry survive a power cut. It is best effort: a directory may be writable but not
 // readable, and some file systems can't sync one.
-func syncParent(path string) {
+func SyncParent(path string) {
 	if dir, err := os.Open(parentDir(path)); err == nil {
 		_ = dir.Sync()
 		_ = dir.Close()

@@ -20,12 +20,13 @@ func isMountPoint(path string, replaceErr error) bool {
 
 // copyACL gives f the access control list of the file at path. If that has none, f loses the one it may have inherited from
 // its directory. Copying only the mode could add readers, since the group's bits double as the limit for every entry of a list.
-func copyACL(f *os.File, path string) {
+func copyACL(f *os.File, path string) error {
 	const attribute, maxSize = "system.posix_acl_access", 64 << 10
 	acl := make([]byte, maxSize)
-	if n, err := unix.Getxattr(path, attribute, acl); err == nil {
-		_ = unix.Fsetxattr(int(f.Fd()), attribute, acl[:n], 0)
-	} else {
-		_ = unix.Fremovexattr(int(f.Fd()), attribute)
+	n, err := unix.Getxattr(path, attribute, acl)
+	if err == nil {
+		return unix.Fsetxattr(int(f.Fd()), attribute, acl[:n], 0)
 	}
+	_ = unix.Fremovexattr(int(f.Fd()), attribute)
+	return nil
 }

@@ -8,4 +8,4 @@ import "os"
 func isMountPoint(string, error) bool { return false }
 
 // copyACL does nothing because only Linux's access control lists are supported.
-func copyACL(*os.File, string) {}
+func copyACL(*os.File, string) error { return nil }

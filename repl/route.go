@@ -2,8 +2,6 @@ package repl
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -12,42 +10,24 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A Reach is a routing policy: it determines whether a prefix such as "gary>" can send a line to another node.
-type Reach int
-
-// The values of Reach.
-const (
-	OwnNode Reach = iota // it can't: scripts, every Session, and a scripted session once it has picked a line's node
-	AnyNode              // it can: interactive prompts, live pages and the browser tab
-)
-
-// Route returns the node that should run line, and the line without its prefix. The parameter at names the node where the
-// line was entered. Route doesn't check that the chosen node exists. Every way of entering commands must use Route rather
-// than interpret [CommandLine.Prompt] itself.
-//
-// [AnyNode] obeys the prefix and never fails. [OwnNode] stays on the current node. If the prefix names another, it writes
-// a note to remarks, or refuses the line if running it would stop the wrong node.
-func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node string, _ CommandLine, err error) {
-	target := cmp.Or(line.Prompt, at)
-	line.Prompt = ""
-	switch {
-	case r == AnyNode:
-		return target, line, nil
-	case target == at, line.Command == nil:
-		return at, line, nil
-	case line.stopsItsNode():
-		err = lot.Refuse(lot.Usage, "%s> is the prompt of another node; leave it out to end %s", target, at)
-	default:
-		_, err = fmt.Fprintf(remarks, "note: %s> is the prompt of another node; the command runs on %s; "+
-			`to run commands on several nodes, use "parking demo FILE"`+"\n", target, at)
-	}
-	return at, line, err
+// Route returns the node that should run the line, and the line without its prefix. The parameter at names the node where
+// the line was entered. Route doesn't check that the chosen node exists.
+func (l CommandLine) Route(at string) (node string, _ CommandLine) {
+	node = cmp.Or(l.Prompt, at)
+	l.Prompt = ""
+	return node, l
 }
 
-// stopsItsNode reports whether the line stops whichever node runs it.
-func (l CommandLine) stopsItsNode() bool {
-	killsSelf := l.Name() == "kill-node" && strings.Join(l.Args, "") == ""
-	return l.Name() == "quit" || killsSelf
+// CheckNode refuses a line whose prefix names a node other than at. It is for a [Session], which can reach only its own.
+func (l CommandLine) CheckNode(at string) error {
+	if node, _ := l.Route(at); node != at {
+		return errOutOfReach(node, at)
+	}
+	return nil
+}
+
+func errOutOfReach(node, at string) error {
+	return lot.Refuse(lot.Usage, `%s can't be reached from here; leave out "%[1]s>" to run the command on %s`, node, at)
 }
 
 // cutPrompt splits "larry> read" into "larry" and "read". node is empty if there is no prefix. Repeated copying and

@@ -12,50 +12,58 @@ import (
 
 // This file has the exchange between the terminal that runs "save" and its node.
 
-// saveReportPrefix starts the two internal commands that bracket a save. The terminal first sends it alone, to fetch
-// doubtAboutLot. Afterwards it appends the saved digest, so that the node can exit without warning of an unsaved lot.
-// The terminal and the node may run different versions, so the prefix must never change.
-const saveReportPrefix = "save digest:"
+// The terminal and the node may run different versions, so these texts must never change.
+const (
+	saveQuery    = "save digest:"            // asks whether the node has a reason to doubt its copy
+	isCutOff     = "is cut off from the lot" // the only such reason
+	versionQuery = "status # for save"       // the comment asks for the dot cloud too
+)
 
-// reportSave tells the node which lot has been saved. After "gary> save", it tells the terminal's own node too. Errors don't
-// matter: the file is complete, even if a node is gone or too old to understand.
-func (c *call) reportSave(digest string) {
-	c.shell.SavedDigest = digest
-	for _, session := range []Session{c.shell.Session, c.shell.homeSession()} {
-		if session != nil {
-			_ = session.Exec(c.ctx, Parse(saveReportPrefix+digest), Options{Format: JSON}, io.Discard, io.Discard)
-		}
-	}
-}
-
-// handleSaveReport is the node side of "save". See saveReportPrefix for the protocol.
-func handleSaveReport(c *call) (answer, error) {
-	digest, isReport := strings.CutPrefix(c.Text, saveReportPrefix)
-	if !isReport {
+// answerSaveQuery is the node side of "save".
+func answerSaveQuery(c *call) (answer, error) {
+	if c.Text != saveQuery {
 		return answer{}, lot.Refuse(lot.Usage, `"save" works only at a prompt in a terminal`)
 	}
-	if digest == "" {
-		c.engine.saved.begin(c.node)
-		return answer{document: object{{"doubt", c.doubtAboutLot()}}}, nil
+	doubt := ""
+	if c.node.Status().IsCutOff {
+		doubt = isCutOff
 	}
-	c.engine.saved.finish(c.node, digest)
-	return answer{document: success}, nil
+	return answer{document: object{{"doubt", doubt}}}, nil
 }
 
-// versionQuery is an ordinary "status", which nodes of every release answer. The comment marks it for [isSaveProtocol].
-const versionQuery = "status # for save"
+// A nodeVersion is the answer to versionQuery.
+type nodeVersion struct {
+	Incarnation string
+	Version     map[string]uint64
+	Cloud       lotfile.Changes
+	Lag         uint64
+}
 
-// queryVersion returns the node's version vector. It omits changes that have arrived after a gap, so a file saved during
-// one protects only what came before it.
-func (c *call) queryVersion() (lotfile.VersionVector, error) {
-	var status struct{ Version lotfile.VersionVector }
-	err := c.query(versionQuery, &status)
-	return status.Version, err
+func (c *call) queryVersion() (v nodeVersion, err error) {
+	err = c.query(versionQuery, &v)
+	return v, err
+}
+
+// changes returns the changes that the node is known to have.
+func (v nodeVersion) changes() lotfile.Changes {
+	all := make(lotfile.Changes)
+	for replica, last := range v.Version {
+		all[replica] = lotfile.UpTo(last).Union(v.Cloud[replica])
+	}
+	return all
+}
+
+// coverage lists every change that the node has, or is empty if the node has gaps but doesn't say what lies beyond them.
+func (v nodeVersion) coverage() lotfile.Coverage {
+	if v.Lag > 0 && len(v.Cloud) == 0 {
+		return lotfile.Coverage{}
+	}
+	return v.changes().Coverage()
 }
 
 // isSaveProtocol reports whether text is one of this file's internal commands, which live pages don't show.
 func isSaveProtocol(text string) bool {
-	return text == versionQuery || strings.HasPrefix(text, saveReportPrefix)
+	return text == versionQuery || strings.HasPrefix(text, saveQuery)
 }
 
 // query lets a runAtTerminal function run a command on the node and decode its JSON answer into v.

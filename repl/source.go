@@ -43,6 +43,8 @@ func sourceFile(c *call) (answer, error) {
 	defer f.Close()
 	s.sourceDepth++
 	defer func() { s.sourceDepth-- }()
+	endScope := s.scopeVisits() // a bare "gary>" lasts only to the end of the file
+	defer endScope()
 	return answer{}, s.Run(c.ctx, name, f)
 }
 
@@ -83,6 +85,18 @@ func (s *Shell) Run(ctx context.Context, source string, r io.Reader) error {
 		err = &LineError{source, n, err}
 	}
 	return err
+}
+
+// AwaitCommand reads r until it finds a line that is neither blank nor a comment, and reports whether there was one. replay
+// yields all of r, including what has been read.
+func AwaitCommand(r io.Reader) (replay io.Reader, found bool) {
+	var read bytes.Buffer
+	lines := scanLines(io.TeeReader(r, &read))
+	for !found && lines.Scan() {
+		line := Parse(lines.Text())
+		found = line.Command != nil || line.Err != nil
+	}
+	return io.MultiReader(&read, r), found
 }
 
 // scanLines splits r at LF, CR or CRLF, without waiting to see whether an LF follows a CR. It rejects invalid UTF-8,

@@ -21,7 +21,7 @@ var quitCommand = &Command{
 }
 
 func quit(c *call) (answer, error) {
-	if c.shell.origin != nil { // in "gary> quit", ErrQuit would apply to this prompt rather than to gary
+	if c.shell.isDetour && c.shell.visit == nil { // in "gary> quit", ErrQuit would apply to this prompt rather than to gary
 		return answer{}, lot.Refuse(lot.Usage, `"quit" works only at %s's own prompt; from here, "%[1]s> kill-node" ends it`, c.shell.Name)
 	}
 	return answer{document: success}, ErrQuit

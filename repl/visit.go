@@ -27,14 +27,6 @@ type visit struct {
 	disconnect  func() // closes the session with the visited node
 }
 
-// reach returns the current routing policy. A sourced file stays on one node, even at an interactive prompt.
-func (s *Shell) reach() Reach {
-	if s.Connect == nil || s.sourceDepth > 0 {
-		return OwnNode
-	}
-	return AnyNode
-}
-
 // switchTo points the prompt at node until [Shell.Return]. Visits don't nest: a new one replaces the current one.
 func (s *Shell) switchTo(ctx context.Context, node string) error {
 	if s.visit != nil && s.visit.home == node {
@@ -63,12 +55,14 @@ func (s *Shell) Return() bool {
 	return true
 }
 
-// homeSession returns the session of the terminal's own node while commands go to another node, and nil otherwise.
-func (s *Shell) homeSession() Session {
-	if s.visit != nil {
-		return s.visit.homeSession
+// scopeVisits hides the current visit until the caller calls end, which also ends any visit that began in between.
+func (s *Shell) scopeVisits() (end func()) {
+	outer := s.visit
+	s.visit = nil
+	return func() {
+		s.Return()
+		s.visit = outer
 	}
-	return s.origin
 }
 
 // execOn runs one line on another node by temporarily swapping in that node's session.
@@ -81,13 +75,16 @@ func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error
 		return DownError{err}
 	}
 	defer disconnect()
-	if s.origin == nil { // keep the outermost origin, as in "gary> watch moe> read"
-		s.origin = s.Session
-		defer func() { s.origin = nil }()
-	}
 	ownSession, ownName := s.Session, s.Name
+	wasDetour := s.isDetour
+	endScope := s.scopeVisits()
+	defer func() {
+		endScope()
+		s.Session, s.Name = ownSession, ownName
+		s.isDetour = wasDetour
+	}()
 	s.Session, s.Name = session, node
-	defer func() { s.Session, s.Name = ownSession, ownName }()
+	s.isDetour = true
 	err = s.exec(ctx, line)
 	if errors.Is(err, ErrDie) {
 		return nil // the caller would take ErrDie to mean that this prompt's node must exit

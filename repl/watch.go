@@ -127,8 +127,7 @@ func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 func (v *watchView) run(ctx context.Context, line CommandLine) error {
 	s := v.shell
 	err := s.exec(ctx, line)
-	isPrompt := s.Size != nil || s.Connect != nil // with TERM=dumb, a prompt has no Size
-	if !isPrompt || s.sourceDepth > 0 {
+	if !s.IsPrompt || s.sourceDepth > 0 {
 		return err
 	}
 	if ctx.Err() != nil || !isRetryable(err) {

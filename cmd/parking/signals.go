@@ -50,10 +50,9 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 				}
 			case num == syscall.SIGINT && s.Prompting.Load():
 				trySend(s.Interrupt)
-			case num == syscall.SIGQUIT: // leave raw mode, then re-raise for the runtime's stack dump
-				restoreTerminal(s)
+			case num == syscall.SIGQUIT: // re-raise for the runtime's stack dump
 				signal.Reset(num)
-				_ = syscall.Kill(os.Getpid(), num)
+				go forceExit(s, func() { _ = syscall.Kill(os.Getpid(), num) })
 			case ctx.Err() == nil:
 				first = time.Now()
 				s.EndSignal.CompareAndSwap(0, int32(num))
@@ -63,8 +62,7 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 			case s.HasCleanup.Load() && s.Hurry.Err() == nil:
 				hurry()
 			default:
-				restoreTerminal(s)
-				os.Exit(128 + int(num))
+				go forceExit(s, func() { os.Exit(128 + int(num)) })
 			}
 		}
 	}()
@@ -100,12 +98,17 @@ func trySend(c chan struct{}) {
 	}
 }
 
-// restoreTerminal resets the terminal modes before an exit that skips deferred calls.
-func restoreTerminal(s *console.Signals) {
+// forceExit calls exit, which skips deferred calls, after the cleanup that can't be skipped. If the rescue hangs, another
+// signal gets past it.
+func forceExit(s *console.Signals, exit func()) {
+	if rescue := s.Rescue.Swap(nil); rescue != nil {
+		(*rescue)()
+	}
 	prompt.Restore()
 	if restore := s.Restore.Load(); restore != nil {
 		(*restore)()
 	}
+	exit()
 }
 
 // exitResult returns an exitError if a signal triggered the shutdown, and err otherwise.

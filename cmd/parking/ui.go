@@ -56,8 +56,8 @@ func storyCommand() *cobra.Command {
 you can replay with "parking demo FILE". It warns you if the replay depends on
 timing.
 
-If FILE exists, story overwrites it only if it holds an earlier story. If you
-omit FILE, the session goes to standard output.`,
+If FILE exists, story overwrites it only if it holds an earlier story, and keeps
+that as FILE.bak. If you omit FILE, the session goes to standard output.`,
 		Example: "  parking story monday.park\n" +
 			"  parking demo monday.park --pace 700ms",
 		RunE: func(c *cobra.Command, args []string) error {
@@ -72,7 +72,7 @@ omit FILE, the session goes to standard output.`,
 				return err
 			}
 			if len(args) > 0 {
-				err = show.SaveStory(env(), args[0], text)
+				err = show.SaveStory(env(), args[0], text, c.ErrOrStderr())
 			} else {
 				_, err = fmt.Fprint(c.OutOrStdout(), text)
 			}

@@ -76,6 +76,9 @@ type Config struct {
 	// HasUnheard, if non-nil, reports whether there may be live processes that are missing from Input.Peers. They could
 	// already have a group, so the member won't bootstrap one while it returns true.
 	HasUnheard func() bool
+	// IsGuest marks a process that will soon be gone. The leader doesn't promote it while a voter that may return is missing,
+	// because that voter would lose its vote for nothing.
+	IsGuest bool
 }
 
 // A GroupMember is one process in a Raft group. It is not safe for concurrent use; see [Loop].
@@ -112,6 +115,7 @@ type Peer struct {
 	IsRecovering bool    // it has loaded its log from disk but not yet caught up with a leader
 	IsUnchanged  bool    // as far as it knows, no user has changed its group; always false for older releases
 	IsLeaving    bool
+	IsGuest      bool   // see Config.IsGuest
 	Former       ID     // last ID under which it stored entries and then left a group, or 0
 	Voters       uint64 // hash of the voters in its configuration; 0 for older releases
 	// SyncTime is the peer's recent fsync latency. It is rounded, so a fast disk reports 0.
@@ -149,6 +153,7 @@ func (m *GroupMember) Self() Peer {
 		IsRecovering: m.startup.isRecovering,
 		IsUnchanged:  m.isUnchanged(),
 		IsLeaving:    m.isLeaving,
+		IsGuest:      m.IsGuest,
 		Voters:       m.hashVoters(),
 		SyncTime:     m.saves.syncTime.Round(tick / 2),
 	}

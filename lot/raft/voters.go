@@ -36,7 +36,7 @@ func (c configuration) isJoint() bool { return len(c.outgoing) > 0 }
 // A process is an actual or potential member, as seen when planning a configuration.
 type process struct {
 	id         ID
-	isUpToDate bool // close enough to the leader's log to be promoted
+	isUpToDate bool // close enough to the leader's log to be promoted; false for a guest that must stay a learner
 	isLeaving  bool
 	hasDisk    bool
 }
@@ -220,13 +220,18 @@ func (m *GroupMember) liveProcesses() []process {
 	m.node.WithProgress(func(id ID, _ etcd.ProgressType, p tracker.Progress) {
 		isUpToDate[id] = p.State == tracker.StateReplicate && p.Match+maxPromotionLag >= m.applied
 	})
+	awaitsVoter := slices.ContainsFunc(m.conf.voters, func(id ID) bool {
+		isLive := id == m.id || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.ID == id })
+		return !isLive && !m.ended[id]
+	})
 	all := []process{{m.id, true, m.isLeaving, m.Disk != nil}}
 	for _, p := range m.peers {
 		isInOtherGroup := p.Group != 0 && p.Group != m.group
 		if p.ID == m.id || isInOtherGroup {
 			continue
 		}
-		all = append(all, process{p.ID, isUpToDate[p.ID], p.IsLeaving, p.HasDisk})
+		mustWait := p.IsGuest && awaitsVoter && !slices.Contains(m.conf.voters, p.ID)
+		all = append(all, process{p.ID, isUpToDate[p.ID] && !mustWait, p.IsLeaving, p.HasDisk})
 	}
 	return all
 }

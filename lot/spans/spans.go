@@ -12,7 +12,10 @@ import (
 type Set []Span
 
 // A Span is the inclusive range from First to Last.
-type Span struct{ First, Last uint64 }
+type Span struct {
+	First uint64 `json:"first"`
+	Last  uint64 `json:"last"`
+}
 
 // search returns the index of the first span with Last >= n, or len(s).
 func (s Set) search(n uint64) int {

@@ -3117,6 +3117,7 @@ type GroupMember struct {
 	IsRecovering  bool                   `protobuf:"varint,9,opt,name=is_recovering,json=isRecovering,proto3" json:"is_recovering,omitempty"` // this process has loaded its log from disk but hasn't caught up with a leader yet
 	SyncMs        uint32                 `protobuf:"varint,10,opt,name=sync_ms,json=syncMs,proto3" json:"sync_ms,omitempty"`                  // recent fsync latency; 0 on a fast disk
 	IsUnchanged   bool                   `protobuf:"varint,11,opt,name=is_unchanged,json=isUnchanged,proto3" json:"is_unchanged,omitempty"`   // this process's log contains no user requests
+	IsGuest       bool                   `protobuf:"varint,12,opt,name=is_guest,json=isGuest,proto3" json:"is_guest,omitempty"`               // this process must not replace a voter that may return
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3224,6 +3225,13 @@ func (x *GroupMember) GetSyncMs() uint32 {
 func (x *GroupMember) GetIsUnchanged() bool {
 	if x != nil {
 		return x.IsUnchanged
+	}
+	return false
+}
+
+func (x *GroupMember) GetIsGuest() bool {
+	if x != nil {
+		return x.IsGuest
 	}
 	return false
 }
@@ -4483,7 +4491,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x03why\x18\x04 \x01(\tR\x03why\"o\n" +
 	"\fGroupMessage\x12/\n" +
 	"\x06sender\x18\x01 \x01(\v2\x17.parking.v1.GroupMemberR\x06sender\x12.\n" +
-	"\x06frames\x18\x02 \x03(\v2\x16.parking.v1.GroupFrameR\x06frames\"\xc7\x02\n" +
+	"\x06frames\x18\x02 \x03(\v2\x16.parking.v1.GroupFrameR\x06frames\"\xe2\x02\n" +
 	"\vGroupMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\x06R\x05group\x12\x1d\n" +
@@ -4498,7 +4506,8 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\ris_recovering\x18\t \x01(\bR\fisRecovering\x12\x17\n" +
 	"\async_ms\x18\n" +
 	" \x01(\rR\x06syncMs\x12!\n" +
-	"\fis_unchanged\x18\v \x01(\bR\visUnchanged\"\xb3\x01\n" +
+	"\fis_unchanged\x18\v \x01(\bR\visUnchanged\x12\x19\n" +
+	"\bis_guest\x18\f \x01(\bR\aisGuest\"\xb3\x01\n" +
 	"\n" +
 	"GroupFrame\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x06R\x02to\x12\x14\n" +

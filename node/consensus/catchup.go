@@ -64,13 +64,13 @@ func handOverTimeout(rttWithFsync time.Duration) time.Duration {
 
 // HandOver asks the leader to remove this node from the voters before it exits, and reports whether that happened in
 // time. A node with a disk keeps its vote, so it waits only until it is not the leader. If all the other nodes are
-// leaving too, HandOver succeeds at once.
+// leaving too, there is nobody to hand over to, and it returns false at once.
 func (l *Ledger) HandOver(ctx context.Context) bool {
 	l.loop.Add(raft.Input{IsLeaving: true})
 	_, roundTrip := l.transport.slowestLink()
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout(l.transport.rttWithFsync()))
 	defer cancel()
-	for {
+	for !l.transport.areOthersLeaving() {
 		s := l.loop.Status()
 		if !slices.Contains(s.Voters, s.Self.ID) {
 			return true
@@ -80,9 +80,6 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 		if isFollower && s.Silence() > maxSilence+roundTrip/4 {
 			return true // a leader stops sending to a member that it has removed
 		}
-		if l.transport.areOthersLeaving() {
-			return true
-		}
 		if l.Journal != nil && !isLeader {
 			return true
 		}
@@ -90,7 +87,9 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 			return true
 		}
 		if !wait.For(ctx, 5*time.Millisecond) {
-			return false
+			l.Log.Warn("left before the Raft group had released this node")
+			break
 		}
 	}
+	return false
 }

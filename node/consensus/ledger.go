@@ -38,6 +38,7 @@ type Config struct {
 	Replica *replica.Store // must not be modified except by the Ledger
 	Journal *disk.Journal  // if nil, the log is kept only in memory
 	Initial []lot.Setting  // the lot's settings, if this node turns out to be the first leader
+	IsGuest bool           // see [raft.Config.IsGuest]
 	View    *cluster.View
 	Links   *cluster.Links
 	Bus     *event.Bus
@@ -70,6 +71,7 @@ func New(c Config) *Ledger {
 	l := &Ledger{Config: c, transport: newTransport(c)}
 	member := raft.Config{
 		Machine:       stateMachine{c.Replica},
+		IsGuest:       c.IsGuest,
 		Rand:          c.Rand,
 		Log:           c.Log,
 		Background:    func(f func()) { go f() },

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/node/event"
@@ -38,25 +37,11 @@ type Status struct {
 	Problem  string   // why the group is unavailable, or "" if it is available
 	Warning  string   // lists the voters omitted from Voters; set only if Problem is empty
 
-	intact []string // voters that may still have their logs
-	quorum int
-
 	isJoining bool
 }
 
 // IsJoining reports whether the node has yet to join the group, but can do so without the user's help.
 func IsJoining(s Status) bool { return s.isJoining }
-
-// IsMajority reports whether hosts include a quorum of the voters in s, counting only those that still have their logs.
-func IsMajority(s Status, hosts []lot.Host) bool {
-	count := 0
-	for _, h := range hosts {
-		if slices.Contains(s.intact, h.Node) {
-			count++
-		}
-	}
-	return count >= s.quorum
-}
 
 // Describe returns this node's view of the group. It doesn't contact other nodes.
 func (l *Ledger) Describe() Status {
@@ -71,8 +56,6 @@ func (l *Ledger) Describe() Status {
 	}
 	d.Problem = l.explainProblem(l.checkQuorum())
 	vs := l.transport.classifyVoters(s.Voters)
-	d.intact = without(d.Voters, vs.ended)
-	d.quorum = vs.quorum()
 	d.isJoining = l.isJoining(s)
 	if d.Problem == "" && len(vs.restarted) > 0 {
 		d.Warning = vs.rule() + explainRestarted(vs) + "; the leader moves such a vote within a minute, so end no other voter until then"

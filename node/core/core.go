@@ -38,10 +38,11 @@ import (
 type Node struct {
 	cfg Config
 	Parts
-	handlers    peer.Handlers // serve requests from peers; read-only once Run starts
-	hasLostName atomic.Bool   // lost a name conflict and is exiting, so new writes would be lost
-	hasRun      atomic.Bool
-	done        chan struct{} // see Done; closed later than Life.Done if this is the core of a node.Node
+	handlers      peer.Handlers // serve requests from peers; read-only once Run starts
+	hasLostName   atomic.Bool   // lost a name conflict and is exiting, so new writes would be lost
+	hasHandedOver atomic.Bool
+	hasRun        atomic.Bool
+	done          chan struct{} // see Done; closed later than Life.Done if this is the core of a node.Node
 }
 
 // Parts holds a node's components, so that parking's other packages can observe the node, call its peers or extend it.

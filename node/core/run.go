@@ -156,7 +156,9 @@ func (n *Node) run(ctx context.Context) (err error) {
 		n.hasLostName.Store(true)
 		n.Life.Enter(lifecycle.Leaving, "another node has its name")
 		n.Controller.Hold()
-		return join.Yield(ctx, n.Joiner, err)
+		isSafe, err := join.Yield(ctx, n.Joiner, err)
+		n.hasHandedOver.Store(isSafe)
+		return err
 	case <-n.Agent.Done():
 		return errors.New("the membership agent ended")
 	}
@@ -171,18 +173,19 @@ func (n *Node) leave() {
 	retireCtx, cancelRetire := context.WithTimeout(ctx, 3*time.Second)
 	defer cancelRetire()
 	n.Controller.Retire(retireCtx)
+	mayLoseChanges := false
 	if len(n.View.Others()) > 0 {
 		handedOver := n.Ledger.HandOver(ctx)
-		switch {
-		case handedOver:
-		case n.Ledger.Kind() == replica.DefaultLedger:
-			n.cfg.Log.Warn("left before another node had everything that was recorded here")
-		default: // nothing is at risk: a majority has every committed change
-			n.cfg.Log.Warn("left before the Raft group had released this node")
-		}
+		n.hasHandedOver.Store(handedOver)
+		mayLoseChanges = !handedOver && n.Ledger.Kind() == replica.DefaultLedger // a Raft majority has every committed change
 	}
-	if err := n.Agent.Leave(); err != nil {
+	if mayLoseChanges { // a goodbye would tell the members, and their verdicts, that nothing was lost
+		n.cfg.Log.Warn("left before another node had everything that was recorded here")
+	} else if err := n.Agent.Leave(); err != nil {
 		n.cfg.Log.Info("left without telling everyone", "err", err)
 	}
 	n.Bus.End.Emit(event.End{Why: phrase.Left})
 }
+
+// HasHandedOver reports whether n has left its lot with a live member that is staying.
+func HasHandedOver(n *Node) bool { return n.hasHandedOver.Load() }

@@ -75,7 +75,7 @@ func Unregistered(dir string, want ID) (names []string) {
 			return
 		}
 		stem := match[1]
-		id := ID{stem[:len(stem)-len("-1a2b3c4d")], want.Cluster, want.Fingerprint}
+		id := ID{nameInStem(stem), want.Cluster, want.Fingerprint}
 		missing[id.Name] += n
 		nameMatches := cmp.Or(want.Name, id.Name) == id.Name
 		if n <= 0 || !nameMatches {

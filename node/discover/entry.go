@@ -35,10 +35,11 @@ type LiveNode struct {
 	PID         int       `json:"pid"`
 	Incarnation uint64    `json:"incarnation,string"` // chosen at random on each start
 	Started     time.Time `json:"started"`
-	Ledger      string    `json:"ledger,omitempty"`  // empty before version 0.5.0
-	Retired     []string  `json:"retired,omitempty"` // fingerprints of the most recently retired cookies
-	Second      string    `json:"second,omitempty"`  // fingerprint of the other cookie accepted during a rotation
-	IsApart     bool      `json:"apart,omitempty"`   // the node doesn't join others in this directory automatically
+	Ledger      string    `json:"ledger,omitempty"`    // empty before version 0.5.0
+	Retired     []string  `json:"retired,omitempty"`   // fingerprints of the most recently retired cookies
+	Second      string    `json:"second,omitempty"`    // fingerprint of the other cookie accepted during a rotation
+	IsApart     bool      `json:"apart,omitempty"`     // the node doesn't join others in this directory automatically
+	IsTransient bool      `json:"transient,omitempty"` // the node won't be back, so it leaves no port file
 }
 
 const (
@@ -75,6 +76,8 @@ func (id ID) fileStem() string {
 	sum := sha256.Sum256([]byte(id.Cluster + "/" + id.Fingerprint + "/" + id.Name))
 	return id.Name + "-" + hex.EncodeToString(sum[:4])
 }
+
+func nameInStem(stem string) string { return stem[:len(stem)-len("-1a2b3c4d")] }
 
 // parsePort validates a HOST:PORT address and returns its port. It rejects hosts that could garble a terminal.
 func parsePort(addr string) (port int, err error) {

@@ -75,13 +75,34 @@ func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
 	return live
 }
 
+// LastPorts returns the ports, by name, of the nodes in dir that have stopped within the last day and have the given cluster
+// and fingerprint. The zero ID matches all. Call [List] first, which records the ports of killed nodes.
+func LastPorts(dir string, cluster ID) map[string]int {
+	ports := make(map[string]int)
+	files, _ := os.ReadDir(dir)
+	for _, file := range files {
+		match := fileNamePattern.FindStringSubmatch(file.Name())
+		if match == nil || match[2] != "port" {
+			continue
+		}
+		id := ID{nameInStem(match[1]), cluster.Cluster, cluster.Fingerprint}
+		port, err := readNumber(filepath.Join(dir, file.Name()), 16)
+		if err == nil && (cluster == ID{} || id.fileStem() == match[1]) {
+			ports[id.Name] = port
+		}
+	}
+	return ports
+}
+
 // removeStale removes the entry, socket and temporary file of a node that is gone, and saves its port. It is best
 // effort, and skips files of an unexpected type or content, which may belong to another program. The caller must hold
 // the directory lock and the node's lock file.
 func (p paths) removeStale() {
 	if e, err := p.readEntry(); err == nil {
-		port, _ := parsePort(e.Addr) // validated by readEntry
-		_ = ReplaceFile(p.port, p.temp, []byte(strconv.Itoa(port)+"\n"))
+		if !e.IsTransient {
+			port, _ := parsePort(e.Addr) // validated by readEntry
+			_ = ReplaceFile(p.port, p.temp, []byte(strconv.Itoa(port)+"\n"))
+		}
 		os.Remove(p.entry)
 	}
 	for path, kind := range map[string]fs.FileMode{p.socket: fs.ModeSocket, p.temp: 0} {

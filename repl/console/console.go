@@ -28,12 +28,11 @@ import (
 type Node struct {
 	Name, Cluster string
 	Session       repl.Session
-	Connect       repl.Connector // dials other nodes; used only by interactive consoles
+	Connect       repl.Connector // dials the node named in a prefix
 
 	// The remaining fields are set only if the node runs in this process.
-	Die             func()                               // exits the process immediately
-	LotEnds         func() (vehicles int, digest string) // returns how many vehicles exiting would lose, and the lot's digest
-	GatesInGreeting string                               // suppresses the first event if it would repeat this text
+	Die             func() // exits the process immediately
+	GatesInGreeting string // suppresses the first event if it would repeat this text
 }
 
 // isAttached reports whether the node runs in another process, as with "parking attach".
@@ -43,9 +42,8 @@ func (n *Node) isAttached() bool { return n.Die == nil }
 type Console struct {
 	*Terminal
 	Node
-	Shell        *repl.Shell
-	showEvents   atomic.Bool
-	warnedDigest string // the lot's digest at the last warning from offerToCancelQuit
+	Shell      *repl.Shell
+	showEvents atomic.Bool
 }
 
 // New returns a Console for t and n. It starts no goroutines; see [Console.Run].
@@ -54,6 +52,7 @@ func New(t *Terminal, n Node) *Console {
 	c.Shell = &repl.Shell{
 		Session: n.Session,
 		Name:    n.Name,
+		Connect: n.Connect,
 		Options: t.options,
 		Out:     os.Stdout,
 		Remarks: os.Stderr,
@@ -61,7 +60,7 @@ func New(t *Terminal, n Node) *Console {
 		Expand:  t.ExpandHome,
 	}
 	if t.Interactive() {
-		c.Shell.Connect = n.Connect
+		c.Shell.IsPrompt = true
 	} else {
 		c.Shell.ScriptWidth, _, _ = term.GetSize(int(os.Stdout.Fd())) // 0 for a pipe or a file
 	}
@@ -168,7 +167,7 @@ func (c *Console) readStdin(ctx context.Context) error {
 		if !c.isAttached() && os.SameFile(in, null) {
 			fmt.Fprintln(c.Remarks, `note: exiting because standard input is /dev/null; use "parking serve" to run in the background`)
 		}
-		return c.Shell.Run(ctx, "stdin", os.Stdin)
+		return c.Shell.Run(ctx, "stdin", c.stdin)
 	}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -177,7 +176,7 @@ func (c *Console) readStdin(ctx context.Context) error {
 		if sessionOver || ctx.Err() != nil {
 			return err
 		}
-		// Our output's reader has exited. Only an attached console follows suit, since a node would lose its lot.
+		// Our output's reader has exited. Only an attached console follows suit, since a node has peers to serve.
 		if c.isAttached() && errors.Is(err, syscall.EPIPE) {
 			return err
 		}

@@ -3,9 +3,7 @@ package console
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"time"
 
 	"parking/repl"
 	"parking/repl/prompt"
@@ -51,9 +49,9 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 		History:   history,
 	}
 	err := run(ctx, cfg)
-	// A nil error normally means Ctrl-D, which is treated like "quit".
+	// A nil error normally means Ctrl-D. Like "quit", it only ends the visit if the prompt is on another node.
 	for err == nil && ctx.Err() == nil && c.signals.EndingSignal() == 0 {
-		if !c.interceptQuit(ctx) {
+		if !c.Shell.Return() {
 			break
 		}
 		err = run(ctx, cfg)
@@ -86,15 +84,7 @@ func (e executor) Exec(ctx context.Context, line string) error {
 	c.Shell.Remarks = os.Stdout
 	err := c.Shell.Exec(ctx, line)
 	switch {
-	case errors.Is(err, repl.ErrQuit):
-		if c.interceptQuit(ctx) {
-			return nil
-		}
-		return err
-	case errors.Is(err, repl.ErrDie):
-		if c.Shell.Return() { // it was another node that died
-			return nil
-		}
+	case errors.Is(err, repl.ErrQuit), errors.Is(err, repl.ErrDie):
 		return err
 	case err != nil:
 		opt := c.Shell.Options      // a copy, because the plain prompt's answers must stay unwrapped
@@ -105,39 +95,4 @@ func (e executor) Exec(ctx context.Context, line string) error {
 		}
 	}
 	return nil
-}
-
-// interceptQuit handles "quit" or Ctrl-D and reports whether the prompt should stay open. At another node's prompt,
-// quitting only switches back to the console's own node.
-func (c *Console) interceptQuit(ctx context.Context) bool {
-	if c.Shell.Return() {
-		return true
-	}
-	return c.offerToCancelQuit(ctx)
-}
-
-// QuitDelay is how long the user has to cancel a quit that would lose the lot. Tests shorten it.
-var QuitDelay = 3 * time.Second
-
-// offerToCancelQuit warns the user if quitting would lose unsaved vehicles, and reports whether they pressed Ctrl-C
-// within [QuitDelay]. It doesn't warn again until the lot changes.
-func (c *Console) offerToCancelQuit(ctx context.Context) (accepted bool) {
-	if c.LotEnds == nil || ctx.Err() != nil {
-		return false
-	}
-	vehicles, digest := c.LotEnds()
-	if vehicles == 0 || digest == c.warnedDigest || digest == c.Shell.SavedDigest {
-		return false
-	}
-	c.warnedDigest = digest
-	fmt.Printf("%s is the last node. The lot (%s) will be lost when it exits in %v.\n"+
-		"To keep the lot, press Ctrl-C and type \"save lot.json\".\n",
-		c.Shell.Name, repl.Count(vehicles, "vehicle"), QuitDelay)
-	select {
-	case <-time.After(QuitDelay):
-		return false
-	case <-c.signals.Interrupt:
-	case <-ctx.Done():
-	}
-	return true
 }

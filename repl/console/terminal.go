@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"context"
+	"io"
 	"io/fs"
 	"os"
 	"sync"
@@ -22,6 +23,7 @@ type Terminal struct {
 	signals     *Signals
 	options     repl.Options
 	scriptFiles []*os.File // one per -f flag; nil for a named pipe, which runScript opens later
+	stdin       io.Reader  // redirected standard input; see [Terminal.WatchScript]
 }
 
 // Open validates flags and opens the files given with -f.
@@ -31,7 +33,7 @@ func Open(flags settings.TerminalFlags, sig *Signals) (*Terminal, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Terminal{TerminalFlags: flags, Remarks: new(remarkWriter), signals: sig, options: opt}
+	t := &Terminal{TerminalFlags: flags, Remarks: new(remarkWriter), signals: sig, options: opt, stdin: os.Stdin}
 	for _, name := range flags.Files {
 		f, err := openScript(flags.Env, name, false)
 		if err != nil {
@@ -40,6 +42,28 @@ func Open(flags settings.TerminalFlags, sig *Signals) (*Terminal, error) {
 		t.scriptFiles = append(t.scriptFiles, f)
 	}
 	return t, nil
+}
+
+// WatchScript returns nil channels if a user types the commands. Otherwise hasCommand is closed when the script's first
+// command is available, and canRun at that point or when the input ends without one. A [Console] must not run until then.
+func (t *Terminal) WatchScript() (hasCommand, canRun chan struct{}) {
+	if !t.Scripted() && term.IsTerminal(int(os.Stdin.Fd())) {
+		return nil, nil
+	}
+	hasCommand = make(chan struct{})
+	if t.Scripted() {
+		close(hasCommand)
+		return hasCommand, hasCommand
+	}
+	canRun = make(chan struct{})
+	go func() {
+		defer close(canRun)
+		var found bool
+		if t.stdin, found = repl.AwaitCommand(t.stdin); found {
+			close(hasCommand)
+		}
+	}()
+	return hasCommand, canRun
 }
 
 // openScript opens a -f file. Opening a named pipe can block, so for those it returns a nil file unless wait is set.
@@ -69,6 +93,7 @@ type Signals struct {
 
 	Prompting atomic.Bool            // a prompt owns the terminal
 	Restore   atomic.Pointer[func()] // if set, restores the terminal before a forced exit
+	Rescue    atomic.Pointer[func()] // if set, saves what a forced exit would lose
 	EndSignal atomic.Int32           // 0 until shutdown, then the signal that caused it or noSignal
 	Stop      func()                 // uninstalls the handler
 

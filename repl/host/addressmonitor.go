@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node"
 	"parking/node/core/lifecycle"
 	"parking/node/core/wait"
 	"parking/node/member"
@@ -35,8 +34,7 @@ type addressMonitor struct {
 	currentAddr      func() netip.Addr // an address at which other hosts can reach this one
 	notice           func(format string, args ...any)
 	life             *lifecycle.Lifecycle // records the loss, so that probes, metrics and status agree
-	needsSave        func() bool
-	IsService        bool // the node has no prompt, and a service manager restarts it
+	IsService        bool                 // the node has no prompt, and a service manager restarts it
 	log              *slog.Logger
 	isLost           atomic.Bool
 	isReported       bool // the user has been told of the loss
@@ -131,35 +129,9 @@ func (m *addressMonitor) adviseNewAddress() {
 	if m.addrAfterRestart() != other {
 		flags += " --bind " + other.String()
 	}
-	steps := "type quit, and start this node again as before but with " + flags
-	if m.needsSave() {
-		steps = "type save lot.json and quit, start this node again as before but with " + flags +
-			", and type load lot.json only if it lacks vehicles then: load also brings back those that have left meanwhile"
-	}
 	m.isReported = true
 	m.notice("this computer has lost the address %s, at which the other nodes reach this one, and has %s now; "+
-		"go back to the former network, or %s", m.ip, other, steps)
-}
-
-// needsSave reports whether restarting the node on a new address could lose vehicles.
-func (h *Node) needsSave() bool {
-	if h.data != nil || h.Spaces().Taken == 0 {
-		return false
-	}
-	return h.LedgerKind() != node.RaftLedger || !isMajorityElsewhere(h.Status().Group.Voters, h.Members(), h.Address.ip)
-}
-
-// isMajorityElsewhere reports whether a majority of the voters may still be running on addresses other than lost.
-func isMajorityElsewhere(voters []string, members []node.Member, lost netip.Addr) bool {
-	elsewhere := 0
-	for _, m := range members {
-		at, _ := netip.ParseAddrPort(m.Addr)
-		hasEnded := m.Status == member.Left || m.Reason != ""
-		if slices.Contains(voters, m.Name) && at.Addr() != lost && !hasEnded {
-			elsewhere++
-		}
-	}
-	return 2*elsewhere > len(voters)
+		"go back to the former network, or type quit, and start this node again as before but with %s", m.ip, other, flags)
 }
 
 // problem describes the loss of the address, or returns "" if all is well.

@@ -22,12 +22,14 @@ type directory struct {
 	path                  string
 	env                   settings.Env
 	note                  func(text string)
+	needsCompany          func() bool // reports whether [Node.CheckLot] will fail if nodes run here and none can be joined
 
 	mu           sync.Mutex
 	ownID        discover.ID
 	accepted     []string             // fingerprints of the other cookies accepted during a rotation
 	notedNodes   map[discover.ID]bool // foreign nodes that have already been reported
 	mayBootstrap bool                 // the node starts a new lot if the next Neighbours call finds nobody
+	seenAtStart  []discover.LiveNode  // the nodes that the first Neighbours call saw, whatever their cluster
 }
 
 // reserveName claims s.Name in the runtime directory. If other users could tamper with the files there, it warns, and
@@ -50,6 +52,7 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 	reservation.Describe(func(e *discover.LiveNode) {
 		e.Ledger = s.Ledger
 		e.IsApart = !s.JoinLocal
+		e.IsTransient = s.IsGuest() && s.Data == ""
 	})
 	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is world-writable, but private to its pod
 		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
@@ -59,6 +62,7 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 		path:         dir,
 		env:          s.Env,
 		note:         note,
+		needsCompany: func() bool { return needsCompany(s) },
 		ownID:        id,
 		notedNodes:   map[discover.ID]bool{},
 		mayBootstrap: s.JoinLocal && len(s.Join) == 0,
@@ -107,13 +111,19 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 		}
 	}
 	willBootstrap := d.mayBootstrap && len(out) == 0 && err == nil
+	if d.mayBootstrap {
+		d.seenAtStart = entries
+	}
+	d.mayBootstrap = false
+	if willBootstrap && d.needsCompany() { // the error will say it all
+		return nil, nil
+	}
 	for i, stranger := range strangers {
 		d.noteForeignNode(stranger, i == 0 && willBootstrap)
 	}
 	if willBootstrap {
 		d.noteUnlisted()
 	}
-	d.mayBootstrap = false
 	return out, err
 }
 
@@ -124,20 +134,23 @@ func neighbourOf(e discover.LiveNode) node.Neighbour {
 // noteForeignNode reports a local node with a different cluster name or cookie. If this node is about to start its own
 // lot, the user probably forgot a flag and would make changes to the wrong lot, so the note also explains how to join.
 func (d *directory) noteForeignNode(stranger discover.ID, willBootstrap bool) {
-	difference := "with another cookie"
-	remedy := "the same --cookie or --cookie-file"
-	if stranger.Cluster != d.ownID.Cluster {
-		difference = "in the cluster " + stranger.Cluster
-		flag := "--cluster " + stranger.Cluster
-		if stranger.Fingerprint == d.ownID.Fingerprint {
-			remedy = flag
-		} else {
-			remedy = flag + " and " + remedy
-		}
-	}
+	difference, remedy := compareIDs(d.ownID, stranger)
 	text := fmt.Sprintf("note: %s runs on this host %s; left alone", stranger.Name, difference)
 	if willBootstrap {
 		text += fmt.Sprintf(", so %s has a lot of its own; to join %s, start %[1]s with %[3]s", d.ownID.Name, stranger.Name, remedy)
 	}
 	d.note(text)
+}
+
+// compareIDs says how a node with a different cluster name or cookie differs from own, and which flags it takes to join it.
+func compareIDs(own, stranger discover.ID) (difference, flags string) {
+	const sameCookie = "the same --cookie or --cookie-file"
+	if stranger.Cluster == own.Cluster {
+		return "with another cookie", sameCookie
+	}
+	flags = "--cluster " + stranger.Cluster
+	if stranger.Fingerprint != own.Fingerprint {
+		flags += " and " + sameCookie
+	}
+	return "in the cluster " + stranger.Cluster, flags
 }

@@ -3,7 +3,10 @@ package host
 import (
 	"fmt"
 	"net/netip"
+	"os"
 	"strings"
+
+	"golang.org/x/term"
 
 	"parking/node/core/join"
 	"parking/node/disk"
@@ -38,6 +41,8 @@ func GreetingText(h *Node, s *settings.Settings) string {
 	case h.pageAddress == "":
 	case s.Interactive() && !s.IsSet("ui"): // the address contains the key, and this screen may be projected
 		lines = append(lines, `Type "ui" to get the live page's address.`)
+	case !s.Interactive() && !term.IsTerminal(int(os.Stderr.Fd())): // the greeting is going to a log
+		lines = append(lines, `Run "parking ui `+n.Name()+`" to get the live page's address.`)
 	default:
 		lines = append(lines, "live page "+h.pageAddress)
 		if s.Interactive() {

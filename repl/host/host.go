@@ -55,7 +55,6 @@ type Node struct {
 	data        *disk.Dir      // nil without --data
 	hadData     bool           // the data directory existed before this start
 	isDataNew   bool           // it had no journal
-	hadLot      bool           // its journal had records
 	Address     *addressMonitor
 	page        *PageServer // nil without a live page
 	pages       *pageKeeper
@@ -123,15 +122,12 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, h.wrapDataError(err)
 	}
-	if requiresPeer(s) {
-		join.RequirePeer(h.Joiner, h.data != nil)
-	}
-	if err = h.updateFallback(note); err != nil {
-		return nil, err
+	join.RequirePeer(h.Joiner, s.HasCommand)
+	if h.hadRemoteMembers() {
+		join.ExpectRedial(h.Joiner)
 	}
 	h.Address.notice = h.Events().Notice
 	h.Address.life = h.Life
-	h.Address.needsSave = h.needsSave
 
 	if err = h.listenPage(ctx); err != nil {
 		return nil, err
@@ -143,11 +139,9 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, fmt.Errorf(`cannot create the socket for "parking attach": %w`, err)
 	}
 	*h.Engine = repl.Engine{
-		Node:            h.Node,
-		Restart:         h.restart,
-		HasSkippedLot:   s.HasSkippedLot,
-		FoundOnlyItself: func() bool { return join.FoundOnlyItself(h.Joiner) },
-		Typed:           event.On[news.Typed](h.Events()),
+		Node:    h.Node,
+		Restart: h.restart,
+		Typed:   event.On[news.Typed](h.Events()),
 	}
 	return h, nil
 }
@@ -164,6 +158,7 @@ func (h *Node) nodeConfig() node.Config {
 	cfg.Directory = h.directory
 	cfg.Join = s.Join
 	cfg.MustJoin = mustJoin(s)
+	cfg.Guest = s.IsGuest()
 	cfg.Apart = !s.JoinLocal
 	cfg.Seeds = s.Seeds
 
@@ -231,6 +226,10 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 	group.Go(func() error { return h.Address.run(life) })
 	group.Go(func() error {
 		h.refreshFiles(life)
+		return nil
+	})
+	group.Go(func() error {
+		h.recordRemoteMembers(life)
 		return nil
 	})
 	if h.page != nil {

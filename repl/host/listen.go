@@ -21,6 +21,8 @@ import (
 //   - the well-known settings.NetworkPort, except on loopback
 //   - lastPort, where peers last saw a node with this name
 //   - any free port
+//
+// A guest skips the ports of stopped members.
 func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t member.Transport, err error) {
 	ports := []int{s.Port}
 	if s.Port == 0 {
@@ -28,6 +30,7 @@ func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t mem
 		if !s.Addr.IsLoopback() {
 			ports = []int{settings.NetworkPort, lastPort, 0}
 		}
+		ports = slices.DeleteFunc(ports, func(port int) bool { return port != 0 && slices.Contains(s.StoppedPorts, port) })
 	}
 	for _, port := range ports {
 		if t, err = member.Listen(s.Addr.AsSlice(), port, log); err == nil {

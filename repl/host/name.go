@@ -37,11 +37,11 @@ const joinInterval = 2 * time.Second
 //	a member has the name                  retry without that name or any other member's
 //	a local node has the name              retry without that name
 //	the name's stored lot can't be opened  retry without that name, and print a note
-//	the --join node is unreachable         retry after joinInterval, unless this is a script
+//	the --join node is unreachable         retry after joinInterval, unless a script has a command
 //	anything else, or ctx is done          return the error
 //
-// After skipping a stored lot, the node may open another or join a cluster. It may start an empty lot only if
-// mayStartOver allowed that for every lot it skipped. Otherwise it fails with the last skipped lot's error.
+// After skipping a stored lot, the node may open another or join a cluster. It never creates a new lot, which would hide
+// the one that the user meant, and fails with the last skipped lot's error instead.
 //
 // The note function passed to run drops duplicates, so that retries don't repeat themselves.
 func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(string), run func(note func(string)) error) error {
@@ -64,7 +64,6 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			search.note(search.skipNote)
 		}
 		if err == nil {
-			s.HasSkippedLot = search.hasSkippedLot()
 			err = run(search.note)
 		}
 		shouldRetry := search.prepareRetry(ctx, err)
@@ -94,9 +93,7 @@ func (ns *nameSearch) prepareRetry(ctx context.Context, err error) bool {
 		return false
 	case isRefusedLot(err):
 		ns.skipNote = "note: skipping the name " + s.Name + ": " + repl.Plain(err)
-		if ns.lotErr != nil || !mayStartOver(s) {
-			ns.lotErr = err
-		}
+		ns.lotErr = err
 		ns.excluded = append(ns.excluded, s.Name)
 		return true
 	case isTakenByMember:
@@ -106,21 +103,12 @@ func (ns *nameSearch) prepareRetry(ctx context.Context, err error) bool {
 	case errors.Is(err, discover.ErrNameTaken):
 		ns.excluded = append(ns.excluded, s.Name)
 		return true
-	case isUnreachable && !s.Scripted():
+	case isUnreachable && !s.HasCommand():
 		ns.note("note: " + repl.Plain(unreachable) + "; trying again (press Ctrl-C to cancel)")
 		return wait.For(ctx, joinInterval)
 	default:
 		return false
 	}
-}
-
-// hasSkippedLot reports whether the chosen name results from skipping a stored lot, on this start or an earlier one.
-func (ns *nameSearch) hasSkippedLot() bool {
-	if ns.skipNote != "" {
-		return true
-	}
-	s := ns.settings
-	return isFallback(s, s.Name) && slices.Contains(preferredLots(s), s.Name)
 }
 
 // chooseName gives a [join.Newcomer] everything that this host knows, and stores its choice in the settings. It returns
@@ -138,10 +126,11 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 		Kind:       s.Ledger,
 		RuntimeDir: dir,
 		IsLocal:    join.IsLocal,
-		Stored:     preferredLots(s),
+		Stored:     storedLots(s),
 		Taken:      slices.Clone(ns.excluded),
+		IsGuest:    s.IsGuest(),
+		HasDisk:    s.Data != "",
 	}
-	n.IsDisklessScript = requiresPeer(s) && s.Data == ""
 	if s.Seeds != nil {
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}
@@ -151,7 +140,8 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 	// Deriving the keys with Argon2 is slow, so skip it if there is no other node to ask or compare cookies with.
 	var cluster discover.ID
 	isAlone := len(n.Join)+len(n.Found)+len(running)+len(unlisted) == 0
-	if !isAlone {
+	mayMeetStopped := n.IsGuest && len(discover.LastPorts(dir, cluster)) > 0
+	if !isAlone || mayMeetStopped {
 		_, keys, err := openCookie(s, ns.note)
 		if err != nil {
 			return err
@@ -162,6 +152,7 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 			return cookie.NewRing(keys, identity, cryptorand.Reader)
 		}
 		n.Taken = append(n.Taken, discover.Unregistered(dir, cluster)...)
+		n.LastPorts = discover.LastPorts(dir, cluster)
 	}
 	for _, e := range running {
 		if !isSameCluster(e.ID, cluster) {
@@ -175,21 +166,21 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 	n.Ended = exitedProcesses(dir, s.Cluster)
 	n.Listen = func() (member.Transport, error) { return listenAsNewcomer(ctx, *s, n.Found) }
 
-	s.Name, err = n.ChooseName(ctx)
-	wouldStartEmpty := len(n.Join)+len(n.Found) == 0 && !slices.Contains(n.Stored, s.Name)
+	choice, err := n.Choose(ctx)
+	s.Name = choice.Name
+	s.StoppedPorts = choice.StoppedPorts
 	_, isUnreachable := errors.AsType[*node.UnreachableError](err)
 	switch {
-	case err == nil && wouldStartEmpty:
-		return ns.lotErr
 	case isUnreachable && mustJoin(s):
 		// New normally reports bad settings, but the user shouldn't have to wait for the --join node to hear of them.
 		pages := &pageKeeper{dir: dir, id: func() discover.ID { return cluster }}
 		return cmp.Or(dirErr, checkData(s), checkWebPorts(s, pages), err)
-	case isUnreachable:
-		return nil
-	default:
+	case err != nil && !isUnreachable:
 		return err
+	case !choice.HasCluster && !slices.Contains(n.Stored, s.Name): // the node would start an empty lot
+		return ns.lotErr
 	}
+	return nil
 }
 
 // exitedProcesses returns the cluster's processes that have run on this host and exited, according to their histories.
@@ -250,7 +241,7 @@ func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
 	return nil
 }
 
-// mustJoin reports whether the node may start only once its --join nodes answer. That is true of a script, and of an
+// mustJoin reports whether the node may start only once its --join nodes answer. That is true with -c or -f, and of an
 // unnamed node with a single --join address and no DNS discovery, which needs the answer to choose a name. The latter
 // needn't wait if it took its name from a stored lot, unless that name is larry, which the --join node probably has too.
 func mustJoin(s *settings.Settings) bool {
@@ -262,10 +253,6 @@ func mustJoin(s *settings.Settings) bool {
 	}
 	return isDefaultName(s.Name) || !slices.Contains(storedLots(s), s.Name)
 }
-
-// requiresPeer reports whether the node must not settle for joining itself. If a script's --join node is local and down,
-// the script may have taken its port, and would answer for an empty lot.
-func requiresPeer(s *settings.Settings) bool { return s.Scripted() && !s.IsSet("bind") }
 
 // isDefaultName reports whether name is larry, the name that a cluster's first node picks.
 func isDefaultName(name string) bool { return name == lot.FreeName(nil) }

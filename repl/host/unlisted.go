@@ -23,16 +23,33 @@ const runtimeDirVariable = settings.EnvPrefix + "RUNTIME_DIR"
 // explainUnlisted looks for a running node that the runtime directory doesn't list, and says how to reach it. It returns
 // "" if it finds none.
 func explainUnlisted(env settings.Env, want discover.ID) string {
-	matches := func(e discover.LiveNode) bool { return want.Matches(e) && e.PID != os.Getpid() }
+	if why := explainHidden(env, want); why != "" || env.Get(runtimeDirVariable) != "" {
+		return why
+	}
+	own, _, _ := env.RuntimeDir()
+	for _, dir := range demoDirs(env) {
+		if nodes := peekAtOthers(dir, want); len(nodes) > 0 && dir != own {
+			return fmt.Sprintf("%s is running, but has a runtime directory of its own, like all nodes of a demo; "+
+				"to get a prompt on it, run: %s=%s %s attach %[1]s",
+				nodes[0].Name, runtimeDirVariable, shellquote.Join(dir), env.ProgramName())
+		}
+	}
+	return ""
+}
+
+func peekAtOthers(dir string, want discover.ID) []discover.LiveNode {
+	return filter(discover.Peek(dir), func(e discover.LiveNode) bool { return want.Matches(e) && e.PID != os.Getpid() })
+}
+
+// explainHidden is like explainUnlisted, but ignores the nodes of demos.
+func explainHidden(env settings.Env, want discover.ID) string {
 	own, _, _ := env.RuntimeDir()
 	usual := []string{own}
-	var demos []string
 	if env.Get(runtimeDirVariable) == "" { // an explicit directory asks for isolation
 		usual = append(usual, discover.UsualDirs(env.Get("XDG_RUNTIME_DIR"))...)
-		demos = demoDirs(env)
 	}
 	for _, dir := range usual {
-		if nodes := filter(discover.Peek(dir), matches); len(nodes) > 0 && dir != own {
+		if nodes := peekAtOthers(dir, want); len(nodes) > 0 && dir != own {
 			return fmt.Sprintf("%s is running, but uses another runtime directory; to reach it, start parking with %s=%s",
 				nodes[0].Name, runtimeDirVariable, shellquote.Join(dir))
 		}
@@ -45,13 +62,6 @@ func explainUnlisted(env settings.Env, want discover.ID) string {
 			}
 			return fmt.Sprintf("a node called %s is running, but its files are missing from %s; unless it is paused, it restores them %s",
 				names[0], dir, when)
-		}
-	}
-	for _, dir := range demos {
-		if nodes := filter(discover.Peek(dir), matches); len(nodes) > 0 && !slices.Contains(usual, dir) {
-			return fmt.Sprintf("%s is running, but has a runtime directory of its own, like all nodes of a demo; "+
-				"to get a prompt on it, run: %s=%s %s attach %[1]s",
-				nodes[0].Name, runtimeDirVariable, shellquote.Join(dir), env.ProgramName())
 		}
 	}
 	return ""

@@ -46,7 +46,8 @@ func (e Env) RuntimeDir() (dir, source string, err error) {
 	return dir, "default", err
 }
 
-// StateDir returns the directory for command history and course progress. source is "env NAME" or "default".
+// StateDir returns the directory for command history, course progress and the lots of stopped nodes.
+// source is "env NAME" or "default".
 func (e Env) StateDir() (dir, source string, err error) {
 	const xdg = "XDG_STATE_HOME"
 	if dir := e.Get(xdg); filepath.IsAbs(dir) { // the XDG spec says to ignore relative paths

@@ -48,7 +48,11 @@ type Settings struct {
 	JoinLocal   bool           // discover other nodes on this machine
 	Seeds       node.Seeds     // nil unless --discover is dns:NAME
 
-	HasSkippedLot bool // a node without --sname couldn't open a stored lot, either now or when it created its own
+	// FirstCommand is closed once a script has a command to run. It is nil unless the commands come from -c, -f or
+	// redirected input.
+	FirstCommand <-chan struct{}
+	// StoppedPorts lists the ports that a guest must leave to stopped members; see [Settings.IsGuest].
+	StoppedPorts []int
 }
 
 // TerminalFlags holds the scripting and output flags, which nodes share with sub-commands such as "parking attach".
@@ -270,6 +274,23 @@ func parseListener(flag, value string, addr *netip.AddrPort) (err error) {
 // AwaitsJoin reports whether an unnamed node must reach its only --join address before starting. On its own it would
 // take the name larry, and later be rejected by a cluster that already has one.
 func (s *Settings) AwaitsJoin() bool { return !s.IsSet("sname") && len(s.Join) == 1 && s.Seeds == nil }
+
+// IsScript reports whether the node's commands come from -c, -f or redirected input.
+func (s *Settings) IsScript() bool { return s.FirstCommand != nil }
+
+// HasCommand reports whether this is a script whose first command has arrived. Until then, a pipe starts like any other node.
+func (s *Settings) HasCommand() bool {
+	select {
+	case <-s.FirstCommand:
+		return true
+	default:
+		return false
+	}
+}
+
+// IsGuest reports whether this is a script that must not take a stopped member's name, port or vote, because the user
+// has chosen neither its name nor its port.
+func (s *Settings) IsGuest() bool { return s.IsScript() && !s.IsSet("sname") && s.Port == 0 }
 
 // Scripted reports whether commands were given with -c or -f.
 func (t *TerminalFlags) Scripted() bool { return len(t.Commands) > 0 || len(t.Files) > 0 }

@@ -1,8 +1,10 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -114,12 +116,12 @@ type Config struct {
 // A Joiner joins a node to its cluster, and reconnects it to members that drop out.
 type Joiner struct {
 	Config
-	search       *search
-	reconnect    chan struct{} // wakes reconnectFailed
-	strangers    peer.Strangers
-	requiresPeer bool // see RequirePeer
-	hasDisk      bool // known only if requiresPeer is set
-	joinsItself  bool // requiresPeer is set, and Start found that every address in Join leads back here
+	search        *search
+	reconnect     chan struct{} // wakes reconnectFailed
+	strangers     peer.Strangers
+	requiresPeer  func() bool // see RequirePeer
+	expectsRedial bool        // see ExpectRedial
+	joinErr       error       // set by Start if no other node has answered at the addresses in Join
 
 	joinState joinState
 	lotState  lotState
@@ -134,7 +136,7 @@ func New(cfg Config) *Joiner {
 	if cfg.Rotating == nil {
 		cfg.Rotating = func() string { return "" }
 	}
-	j := &Joiner{Config: cfg, reconnect: make(chan struct{}, 1)}
+	j := &Joiner{Config: cfg, reconnect: make(chan struct{}, 1), requiresPeer: func() bool { return false }}
 	j.search = newSearch(&j.Config, j.greet, j.joinNode)
 	return j
 }
@@ -169,10 +171,6 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinConfigured(ctx); err != nil {
 		return err
 	}
-	j.joinsItself = j.requiresPeer && j.search.areAllSelf(j.Join)
-	if j.joinsItself && !j.mayGetVehicle(ctx, neighbours) {
-		return j.errOnlySelf()
-	}
 	unreached, err := j.joinNeighbours(ctx, neighbours)
 	if err != nil {
 		return err
@@ -183,6 +181,9 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinOwnSide(ctx); err != nil {
 		return err
 	}
+	if err := j.awaitRedial(ctx); err != nil {
+		return err
+	}
 	j.reportNeighbours(ctx, unreached)
 	j.reportLot(j.View.Silent()) // note the silent members first: pullAll skips them even if they come back meanwhile
 	if err := j.pullAll(ctx); err != nil {
@@ -190,9 +191,6 @@ func (j *Joiner) Start(ctx context.Context) error {
 	}
 	if err := ctx.Err(); err != nil {
 		return err
-	}
-	if j.joinsItself && !j.awaitVehicle(ctx) {
-		return j.errOnlySelf()
 	}
 	j.Ledger.Open()
 	j.reportLot(j.View.Silent())
@@ -212,6 +210,8 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			hs.Close()
 		}
 	}()
+	var failures []error
+	hasAnswer := len(j.Join) == 0
 	deadline := time.Now().Add(rotationTimeout)
 	for _, addr := range j.Join {
 		hs, err := j.greet(ctx, addr)
@@ -229,23 +229,36 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 		case errors.Is(err, errSelf):
 			t.self = true
 		case errors.Is(err, errPartitioned): // start on this side of the partition, and join once it heals
+			hasAnswer = true
 		case errors.Is(err, errRefused):
 			return err
 		case j.MustJoin:
 			return &UnreachableError{err}
-		case ctx.Err() == nil:
-			j.Bus.Notice("%v; trying again", err)
-			j.Life.Enter(lifecycle.Isolated, nobodyAnswers)
+		default:
+			failures = append(failures, err)
 		}
 	}
+	if len(failures) > 0 {
+		j.Life.Enter(lifecycle.Isolated, nobodyAnswers) // until a join succeeds
+	}
 	for _, hs := range accepted {
-		err := j.joinNode(ctx, hs)
-		if err == nil {
-			continue
-		}
-		if j.MustJoin {
+		switch err := j.joinNode(ctx, hs); {
+		case err == nil:
+			hasAnswer = true
+		case j.MustJoin:
 			return &UnreachableError{err}
+		default:
+			failures = append(failures, err)
 		}
+	}
+	if !hasAnswer {
+		onlySelf := fmt.Errorf("%w at %s: only this process is listening there", errUnreachable, j.Join[0])
+		j.joinErr = &UnreachableError{cmp.Or(cmp.Or(failures...), onlySelf)}
+		if j.requiresPeer() {
+			return j.joinErr
+		}
+	}
+	for _, err := range failures {
 		if ctx.Err() == nil {
 			j.Bus.Notice("%v; trying again", err)
 		}

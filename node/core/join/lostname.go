@@ -63,8 +63,9 @@ func (j *Joiner) pullFromCaller(ctx context.Context, name, addr string) {
 }
 
 // Yield is called by a process that has lost a name conflict. It blocks until the process can exit without losing
-// vehicles or ctx is done, then returns the error to exit with, which is or wraps conflict.
-func Yield(ctx context.Context, j *Joiner, conflict error) error {
+// vehicles or ctx is done, then returns the error to exit with, which is or wraps conflict. isSafe reports whether a live
+// member has every vehicle.
+func Yield(ctx context.Context, j *Joiner, conflict error) (isSafe bool, _ error) {
 	for round := 0; !j.hasSharedLog(); round++ {
 		outcome := unknownOutcome
 		for _, name := range j.View.Others() {
@@ -72,10 +73,9 @@ func Yield(ctx context.Context, j *Joiner, conflict error) error {
 			if !ok {
 				continue
 			}
-			var isSafe bool
 			outcome, isSafe = j.handOver(ctx, link.Link, name)
 			if isSafe {
-				return fmt.Errorf("%w%s", conflict, outcome)
+				return true, fmt.Errorf("%w%s", conflict, outcome)
 			}
 		}
 		if round > 0 { // after the host has slept, the first attempt often hits a dead connection
@@ -85,5 +85,5 @@ func Yield(ctx context.Context, j *Joiner, conflict error) error {
 			break
 		}
 	}
-	return conflict
+	return j.hasSharedLog() && len(j.View.Others()) > 0, conflict
 }

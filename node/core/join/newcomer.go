@@ -31,19 +31,27 @@ type Newcomer struct {
 	// Certify issues credentials for an arbitrary identity.
 	Certify func(h lot.Host) (peer.Credentials, error)
 	Kind    string // ledger type
-	// IsDisklessScript is set if the node will be started with [RequirePeer], and has no --data.
-	IsDisklessScript bool
+	IsGuest bool   // the node must not take a stopped member's name or port, unless that member's lot is in Stored
+	HasDisk bool   // the node has --data
 
 	RuntimeDir string
 	IsLocal    func(addr string) bool
-	Ended      []lot.Host // processes known to have exited on this host, whatever its address was then
-	Stored     []string   // names of the lots in --data
-	Taken      []string   // names locked in the runtime directory or refused by a member
+	Ended      []lot.Host     // processes known to have exited on this host, whatever its address was then
+	Stored     []string       // names of the lots in --data
+	Taken      []string       // names locked in the runtime directory or refused by a member
+	LastPorts  map[string]int // the ports of the cluster's nodes that have stopped on this host, by name
 }
 
-// ChooseName asks the cluster which names are in use and reserves a free one. If an address in Join is unreachable and
+// A Choice is the result of [Newcomer.Choose].
+type Choice struct {
+	Name         string
+	HasCluster   bool  // some node has answered
+	StoppedPorts []int // ports that a guest must not listen on
+}
+
+// Choose asks the cluster which names are in use and reserves a free one. If an address in Join is unreachable and
 // isn't the node's own, it returns an [*UnreachableError] along with the best name it could find.
-func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
+func (n Newcomer) Choose(ctx context.Context) (choice Choice, err error) {
 	q := &nameQuery{
 		Newcomer: n,
 		self:     lot.Host{Node: "newcomer", Incarnation: rand.Uint64()},
@@ -52,7 +60,7 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	if len(n.Join)+len(n.Found) > 0 {
 		q.credentials, err = n.Certify(q.self)
 		if err != nil {
-			return "", err
+			return choice, err
 		}
 	}
 	defer func() {
@@ -63,7 +71,7 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	for _, addr := range n.Join {
 		failure := q.askHost(ctx, addr)
 		if _, isUnreachable := errors.AsType[*UnreachableError](failure); failure != nil && !isUnreachable {
-			return "", failure
+			return choice, failure
 		}
 		err = cmp.Or(err, failure)
 	}
@@ -76,22 +84,25 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 			break
 		}
 	}
-	for {
-		name = q.choose()
-		isReserved := q.reserve(ctx, name)
-		if isReserved {
-			return name, cmp.Or(ctx.Err(), err)
-		}
+	for isReserved := false; !isReserved; {
+		choice.Name = q.choose()
+		isReserved = q.reserve(ctx, choice.Name)
 	}
+	for _, c := range q.contacts {
+		choice.HasCluster = choice.HasCluster || c.err == nil
+	}
+	if n.IsGuest {
+		choice.StoppedPorts = q.stoppedPorts(choice.Name)
+	}
+	return choice, cmp.Or(ctx.Err(), err)
 }
 
-// A nameQuery holds the state of one ChooseName call.
+// A nameQuery holds the state of one call to Choose.
 type nameQuery struct {
 	Newcomer
 	self        lot.Host
 	credentials peer.Credentials
 	contacts    map[string]*contact // keyed by address
-	ownAddrs    int                 // how many addresses in Join lead back to this node
 }
 
 // A contact is a link to a queried node, with its latest reply and error.
@@ -140,7 +151,6 @@ func (q *nameQuery) askHost(ctx context.Context, addr string) error {
 	if !isOwnAddress {
 		return &UnreachableError{failure}
 	}
-	q.ownAddrs++
 	return nil
 }
 
@@ -237,5 +247,8 @@ func (q *nameQuery) choose() string {
 		isLocal := hasExitedHere || q.IsLocal(addr) || isOnlyStored
 		u.add(h.Node, isLocal, hasExitedHere || isGone || exited[h])
 	}
-	return q.avoidStoppedMember(u.choose(), u)
+	if q.IsGuest {
+		return q.nameForGuest(u.choose(), u)
+	}
+	return u.choose()
 }

@@ -18,11 +18,14 @@ import (
 	"parking/node/member"
 )
 
+// RedialWindow is how long the members keep dialling one that has left.
+const RedialWindow = time.Hour
+
 const (
+	redialTimeout  = 5 * time.Second // how long a restarted node waits to be dialled: two rounds, and a handshake
 	redialInterval = 2 * time.Second
-	redialWindow   = time.Hour // how long to keep dialling a member that left
-	maxRedials     = 16        // addresses dialled per round
-	maxDepartures  = 256       // beyond this many, failed members also expire after redialWindow
+	maxRedials     = 16  // addresses dialled per round
+	maxDepartures  = 256 // beyond this many, failed members also expire after RedialWindow
 )
 
 // A departure is a member that has left or failed.
@@ -89,13 +92,34 @@ func (j *Joiner) updateDepartures(departures map[string]*departure) {
 	}
 	maps.DeleteFunc(departures, func(_ string, d *departure) bool {
 		canExpire := d.Status == member.Left || len(departures) > maxDepartures
-		return canExpire && time.Since(d.at) > redialWindow
+		return canExpire && time.Since(d.at) > RedialWindow
 	})
 	var departed []cluster.Member
 	for _, d := range departures {
 		departed = append(departed, d.Member)
 	}
 	j.departed.Store(departed)
+}
+
+// ExpectRedial tells j that an earlier process of this node had members on other machines. Call it before Start.
+func ExpectRedial(j *Joiner) { j.expectsRedial = true }
+
+// awaitRedial gives those members time to dial a first node that has restarted empty, and joins the first that does. Otherwise
+// the node would answer for an empty lot, and a rolling restart would move on. An error is a refusal.
+func (j *Joiner) awaitRedial(ctx context.Context) error {
+	isFirst := j.Seeds == nil && (len(j.Join) == 0 || j.search.areAllSelf(j.Join))
+	if !j.expectsRedial || !isFirst || j.lotState.isHeld() || j.joinState.hasJoined() {
+		return nil
+	}
+	waiting, cancel := context.WithTimeout(ctx, redialTimeout)
+	defer cancel()
+	for wait.For(waiting, yieldInterval) {
+		if m := j.joinState.lastReadyCaller.Load(); m != nil {
+			_, err := j.joinNeighbours(ctx, []cluster.Neighbour{{Name: m.Name, Addr: m.Addr, Incarnation: m.Incarnation}})
+			return err
+		}
+	}
+	return nil
 }
 
 // RecallBeforeLeave redials the members that have left, if this node is about to leave as the last live one. During a

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parking/node/member"
@@ -20,13 +21,16 @@ const (
 
 // A search discovers nodes that aren't members yet and joins them. Candidates come from Join, Directory, Seeds and
 // incoming Hello calls. Seed lookups and handshakes run concurrently, but step applies their results one by one, so
-// joins never overlap. Apart from its channels, a search is not safe for concurrent use.
+// joins never overlap. Apart from its channels and atomics,
+// a search is not safe for concurrent use.
 type search struct {
 	*Config
 	callers  chan string // advertised addresses from incoming Hello calls
 	greet    func(ctx context.Context, addr string) (*handshake, error)
 	joinNode func(ctx context.Context, hs *handshake) error
 	running  sync.WaitGroup
+
+	hasJoinedConfigured atomic.Bool // the search has joined a node in Join
 
 	targets   map[string]*target // keyed by address
 	queue     []string           // addresses waiting for a handshake
@@ -195,6 +199,9 @@ func (s *search) handleHandshake(ctx context.Context, addr string, hs *handshake
 		return nil
 	case err == nil:
 		t.backoff = searchInterval
+		if slices.Contains(s.Join, addr) {
+			s.hasJoinedConfigured.Store(true)
+		}
 	case t.self: // the address may be reassigned to another node, so keep trying
 		t.backoff = maxBackoff
 	case errors.Is(err, errRotating):

@@ -7,6 +7,7 @@ package lotfile
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -17,7 +18,7 @@ import (
 	"parking/lot"
 )
 
-// The values of Lot.Format and Lot.Version.
+// The values of the "format" and "version" fields.
 const (
 	Format  = "parking lot"
 	Version = 1
@@ -29,34 +30,27 @@ const MaxSize = 256 << 20
 
 // A Lot is the content of a saved lot. Format and Version come first, so that the file is easy to recognize.
 type Lot struct {
-	Format   string        `json:"format"`
-	Version  int           `json:"version"`
-	Saved    time.Time     `json:"saved"`
-	Ledger   string        `json:"ledger"`
-	Seen     VersionVector `json:"seen,omitempty"`
+	Format  string    `json:"format"`
+	Version int       `json:"version"`
+	Saved   time.Time `json:"saved,omitzero"`
+	Ledger  string    `json:"ledger"`
+	Coverage
 	Spaces   int           `json:"spaces"`
 	Gates    int           `json:"gates"`
 	Vehicles []lot.Vehicle `json:"vehicles"`
 }
 
-// A VersionVector tells which changes a node had when it saved a lot. It has the form of "version" in the answer of "status".
-// Only "save" uses it, and files from before 0.8.0 have none.
-type VersionVector map[string]uint64
-
-// UnmarshalJSON keeps whatever is valid and never fails, so that a bad edit can't prevent a lot from loading.
-func (v *VersionVector) UnmarshalJSON(text []byte) error {
-	_ = json.Unmarshal(text, (*map[string]uint64)(v))
-	return nil
-}
-
-// Write streams s to w, taking the vehicles from the iterator instead of s.Vehicles. It fails as soon as it meets a value
-// that [Read] would reject, or the output exceeds limit bytes. Write errors are left for the caller to detect.
+// Write streams s to w, taking the vehicles from the iterator instead of s.Vehicles. It fills in the format and version, and
+// ends with a checksum. It fails as soon as it meets a value that [Read] would reject, or the output exceeds limit bytes.
+// Write errors are left for the caller to detect.
 func (s Lot) Write(w io.Writer, vehicles iter.Seq[lot.Vehicle], limit int) (err error) {
 	if err := cmp.Or(lot.CheckSpaces(s.Spaces), lot.CheckGates(s.Gates)); err != nil {
 		return err
 	}
+	s.Format, s.Version = Format, Version
 	s.Vehicles = []lot.Vehicle{}
-	out := &countingWriter{Writer: w}
+	hash := sha256.New()
+	out := &countingWriter{Writer: io.MultiWriter(w, hash)}
 	WriteList(out, s, "\n", func(yield func(lot.Vehicle) bool) {
 		for v := range vehicles {
 			if err = checkVehicle(v); err != nil {
@@ -67,6 +61,7 @@ func (s Lot) Write(w io.Writer, vehicles iter.Seq[lot.Vehicle], limit int) (err 
 			}
 		}
 	})
+	fmt.Fprint(out, trailer(hash.Sum(nil)))
 	if out.size > limit {
 		return fmt.Errorf(`the file would be larger than %d MiB, the most that "load" reads; keep so large a lot with --data`, limit>>20)
 	}
@@ -84,15 +79,14 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 }
 
 // WriteList encodes document, whose last field must be an empty list, and streams vehicles into that list. It writes
-// lineEnd before each vehicle and before the closing bracket. Encoding errors are ignored, so document should hold only
-// strings, numbers and times.
+// lineEnd before each vehicle and before the closing bracket, and leaves the closing brace to the caller. Encoding errors are
+// ignored, so document should hold only strings, numbers and times.
 func WriteList(out io.Writer, document any, lineEnd string, vehicles iter.Seq[lot.Vehicle]) {
-	const end = "]}\n"
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(document)
-	fmt.Fprint(out, strings.TrimSuffix(b.String(), end))
+	fmt.Fprint(out, strings.TrimSuffix(b.String(), "]}\n"))
 	comma := ""
 	for v := range vehicles {
 		b.Reset()
@@ -100,5 +94,5 @@ func WriteList(out io.Writer, document any, lineEnd string, vehicles iter.Seq[lo
 		fmt.Fprintf(out, "%s%s%s", comma, lineEnd, bytes.TrimSpace(b.Bytes()))
 		comma = ","
 	}
-	fmt.Fprint(out, lineEnd+end)
+	fmt.Fprint(out, lineEnd+"]")
 }

@@ -61,6 +61,9 @@ func Read(name string, r io.Reader) (s Lot, err error) {
 	var file struct {
 		Lot
 		Vehicles []json.RawMessage `json:"vehicles"`
+		// These hide the Coverage, so that a bad edit there can't prevent a lot from loading.
+		Seen    json.RawMessage `json:"seen"`
+		Missing json.RawMessage `json:"missing"`
 	}
 	if field, err := unmarshalFields(withStrictTimes(content), &file, "version", "spaces", "gates", "vehicles"); err != nil {
 		return refuse("has an error in line %d: %v", lineOf(field), err)

@@ -59,7 +59,7 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 		exited:  make(chan struct{}),
 	}
 	env := slices.DeleteFunc(slices.Clone(g.cfg.Env), func(v string) bool { return strings.HasPrefix(v, "PARKING_") })
-	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off")
+	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off", "XDG_STATE_HOME="+g.dir)
 	if g.cfg.Ledger != "" {
 		n.cmd.Env = append(n.cmd.Env, "PARKING_LEDGER="+g.cfg.Ledger)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -41,6 +42,8 @@ func (c *command) play(ctx context.Context, p *player) error {
 	shell := p.nodes.Shell(c.node)
 	p.history[c.node] = append(p.history[c.node], c.line)
 	shell.History = func() []string { return p.history[c.node] }
+	shell.Connect = p.connect
+	defer shell.Return() // every step names its node, so a bare "gary>" doesn't outlast it
 	shell.OnAwait = timer.extend
 	defer func() { shell.OnAwait = nil }()
 	p.ensureLaterTimestamp(ctx, c.node)
@@ -98,6 +101,14 @@ func (c *command) play(ctx context.Context, p *player) error {
 	// An expectation that fails under Raft may still be right for the CRDT ledger, so --update must leave it alone.
 	sharedWithCRDT := isRaft && !isForRaft && p.script.Ledger == ""
 	return p.check(got, want, p.cfg.Update && !sharedWithCRDT)
+}
+
+// connect is the [repl.Connector] for prefixes inside a step, such as those in a sourced file.
+func (p *player) connect(_ context.Context, name string) (repl.Session, func(), error) {
+	if !slices.Contains(p.nodes.Running(), name) {
+		return nil, nil, lot.Refuse(lot.Unreachable, "%s is not running at this point of the session; start it first", name)
+	}
+	return p.nodes.Shell(name).Session, func() {}, nil
 }
 
 // check verifies an answer. If mayUpdate is set, failed expectations are rewritten, including those that merely use an

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 
@@ -36,10 +35,7 @@ func (s *Script) checkCommandsExcept(allowed error) error {
 }
 
 func (c *command) checkPlayable() error {
-	_, line, err := repl.OwnNode.Route(c.node, repl.Parse(c.line), io.Discard)
-	if err != nil {
-		return err
-	}
+	line := repl.Parse(c.line)
 	word, args, _ := strings.Cut(strings.Join(splitWords(line.Text), " "), " ")
 	switch name := cmp.Or(line.Name(), strings.ToLower(word)); name {
 	case "start", "restart", "kill", "stop":

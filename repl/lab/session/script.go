@@ -207,7 +207,7 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 	switch {
 	case refused:
 	case name == "quit", name == "kill-node" && len(args) == 0:
-		c.stopsNode = node
+		c.stopsNode, _ = parsed.Route(node)
 	case name == "kill-node" && p.running[args[0]]:
 		c.stopsNode = args[0]
 	case name == "pause" && len(args) == 1: // with a duration, the pause would expire by itself

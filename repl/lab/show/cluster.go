@@ -128,7 +128,7 @@ func (s *demoCluster) Story(ctx context.Context) (string, error) {
 	return text, nil
 }
 
-// exec runs a line on the node chosen by [repl.Reach.Route]. It handles "restart" and "quit" itself, because the nodes
+// exec runs a line on the node chosen by [repl.CommandLine.Route]. It handles "restart" and "quit" itself, because the nodes
 // are children of this process.
 func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	n, err := s.find(node)

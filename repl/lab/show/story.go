@@ -18,15 +18,18 @@ var storyHeader = regexp.MustCompile("^" + phrase.StoryTitle + `\d+ [A-Z][a-z]+ 
 func isStory(r io.Reader) bool { return storyHeader.MatchReader(bufio.NewReader(r)) }
 
 // SaveStory writes a story, the session that replays a cluster's history, to path. It refuses to overwrite anything but
-// another story.
-func SaveStory(env settings.Env, path, text string) error {
+// another story. The user may have edited that one, so it keeps a backup and says so on remarks.
+func SaveStory(env settings.Env, path, text string, remarks io.Writer) error {
 	path, err := env.ExpandHome(path)
 	if err != nil {
 		return err
 	}
 	err = repl.CheckReplaceable(path, "a story", isStory)
 	if err == nil {
-		err = repl.ReplaceFile(path, []byte(text), 0o644)
+		var note string
+		if note, err = repl.ReplaceKeepingOld(path, []byte(text), 0o644); note != "" {
+			fmt.Fprintln(remarks, note)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, repl.FileCause(err))

@@ -1,0 +1,84 @@
+package join
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node/core/cluster"
+	"parking/node/core/wait"
+	"parking/node/member"
+)
+
+// RequirePeer makes Start fail if no other node answers at any address in Join, and isRequired returns true at that point.
+// Call it before Start. If the requirement can arise later, also call [AwaitPeer].
+func RequirePeer(j *Joiner, isRequired func() bool) { j.requiresPeer = isRequired }
+
+// AwaitPeer returns an [*UnreachableError] unless another node has answered at an address in Join, or does so in the search's
+// next round. Call it once the node is ready.
+func AwaitPeer(ctx context.Context, j *Joiner) error {
+	if j.joinErr == nil {
+		return nil
+	}
+	hasAnswered := func() bool {
+		return j.search.hasJoinedConfigured.Load() || slices.ContainsFunc(j.View.All(), func(m cluster.Member) bool {
+			return !m.Self && m.Status == member.Alive && slices.Contains(j.Join, m.Addr)
+		})
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchInterval+time.Second)
+	defer cancel()
+	for !hasAnswered() || j.IsJoining() {
+		if !wait.For(ctx, yieldInterval) {
+			return j.joinErr
+		}
+	}
+	return nil
+}
+
+// HasCompany reports whether this node has joined a cluster, or been joined by a node that is still alive.
+func HasCompany(j *Joiner) bool { return j.joinState.hasJoined() || len(j.View.Others()) > 0 }
+
+// guestName is the name of a guest without a disk whose default name belongs to a stopped member. Such a guest leaves nothing
+// behind, so the next one can reuse the name, and scripts that run every minute don't fill the member list.
+const guestName = "script"
+
+// nameForGuest returns name, unless a stopped member has it and the guest doesn't have that member's lot. The member couldn't
+// restart while the guest runs, and a Raft leader would conclude that it has lost its disk and drop its vote.
+func (q *nameQuery) nameForGuest(name string, u nameUse) string {
+	members := slices.Concat(u.local, u.remote, slices.Collect(maps.Keys(q.LastPorts)))
+	switch {
+	case slices.Contains(q.Stored, name) || !slices.Contains(members, name):
+		return name
+	case q.HasDisk:
+		return lot.FreeName(slices.Concat(members, u.running))
+	}
+	name = guestName
+	for n := 2; slices.Contains(u.running, name) || q.LastPorts[name] != 0; n++ {
+		name = fmt.Sprint(guestName, "-", n)
+	}
+	return name
+}
+
+// stoppedPorts returns the ports on this host at which the cluster expects members other than name to return.
+func (q *nameQuery) stoppedPorts(name string) []int {
+	ports := make(map[string]int)
+	maps.Copy(ports, q.LastPorts)
+	// The members also know of nodes with another runtime directory. For those in ours, LastPorts is the better source,
+	// because it leaves out earlier guests, whose port may be the only one that the firewall lets through.
+	for _, c := range q.contacts {
+		for _, p := range c.reply.GetProcesses() {
+			at, err := netip.ParseAddrPort(p.GetAddr())
+			isKnownHere := slices.Contains(q.Ended, lot.Host{Node: p.GetNode(), Incarnation: p.GetIncarnation()})
+			if err == nil && q.IsLocal(p.GetAddr()) && !isKnownHere && !strings.HasPrefix(p.GetNode(), guestName) {
+				ports[p.GetNode()] = int(at.Port())
+			}
+		}
+	}
+	own := ports[name]
+	return slices.DeleteFunc(slices.Collect(maps.Values(ports)), func(port int) bool { return port == own })
+}
