@@ -50,8 +50,8 @@ func resolveCookieFile(c *call) (answer, error) {
 			_, err = os.Stat(path)
 		}
 		if err != nil { // don't echo FILE, in case the user typed the cookie itself
-			return answer{}, lot.Refuse(lot.Usage,
-				"cannot read the new cookie: %v; give its whole path, as in /run/secrets/cookie, and never the cookie itself", FileCause(err))
+			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; "+
+				"give its whole path, as in /run/secrets/cookie, and never the cookie itself", FileCause(err))
 		}
 		line = Parse("cookie " + c.Args[0] + " " + Quote(path))
 	}
