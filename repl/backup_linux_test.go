@@ -39,7 +39,7 @@ func TestBackupThroughLink(t *testing.T) {
 				if err != nil {
 					t.Fatalf("saving through the link: got %v, want success", err)
 				}
-				if want := "note: kept the old file as " + wantName + " because it shares no entry with the current lot\n"; note != want {
+				if want := "note: kept the old file as " + wantName + " because it " + editedReason + "\n"; note != want {
 					t.Errorf("saving through the link: got the note %q, want %q", note, want)
 				}
 				if got, err := os.ReadFile(wantPath); string(got) != old {

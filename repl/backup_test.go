@@ -1,7 +1,7 @@
 package repl
 
 import (
-	"fmt"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,21 +11,11 @@ import (
 	"parking/node/disk/fulldisk"
 )
 
-const (
-	sharedVehicle = `{"plate":"ABC 123","gate":1,"node":"larry","since":"2026-03-01T12:00:00Z"}` // the vehicle in smallLot
-	otherVehicle  = `{"plate":"OTHER","gate":1,"node":"larry","since":"2026-03-01T12:00:00Z"}`
-)
+const otherVehicle = `{"plate":"OTHER","gate":1,"node":"larry","since":"2000-01-01T00:00:00Z"}`
 
+// fileWith returns a saved lot without a checksum, such as a user might write.
 func fileWith(vehicles ...string) string {
 	return `{"format":"parking lot","version":1,"spaces":20,"gates":2,"vehicles":[` + strings.Join(vehicles, ",\n") + "]}\n"
-}
-
-func otherVehicles(count int) string {
-	all := make([]string, count)
-	for i := range all {
-		all[i] = strings.Replace(otherVehicle, "OTHER", fmt.Sprint("OTHER ", i), 1)
-	}
-	return strings.Join(all, ",\n")
 }
 
 func writeFiles(t *testing.T, dir string, files map[string]string) {
@@ -55,53 +45,75 @@ func readFiles(t *testing.T, dir string) map[string]string {
 }
 
 func saveSmallLot(t *testing.T, dir, name string) (remarks string, err error) {
+	return saveFrom(t, smallLot{}, dir, name)
+}
+
+// saveFrom saves session's lot from a new terminal.
+func saveFrom(t *testing.T, session Session, dir, name string) (remarks string, err error) {
 	s := newTestShell(Options{})
-	s.Session = smallLot{}
+	s.Session = session
 	s.SaveDir = dir
 	err = s.Exec(t.Context(), "save "+name)
 	return s.remarks.String(), err
 }
 
-func TestSaveKeepsUnrelatedLot(t *testing.T) {
-	const different, damaged = "shares no entry with the current lot", "appears to be damaged"
-	const unsampled = "shares none of its first 1000 entries with the current lot"
-	later := strings.Replace(sharedVehicle, "12:00", "13:00", 1)
-	conflict := strings.Replace(later, "}", `,"conflicts":[{"gate":2,"node":"gary","since":"2026-03-01T12:00:00Z"}]}`, 1)
-	edited := `{"Plate":" ABC 123 ","gate":2,"node":"moe","since":"2026-03-01 13:00:00.0004+01:00"}`
-	sortedKeys := `{"format":"parking lot","gates":2,"spaces":20,"Vehicles":[%s],"version":1}`
+// savedBy returns the file that "save" writes for session's lot.
+func savedBy(t *testing.T, session Session) string {
+	t.Helper()
+	dir := t.TempDir()
+	if _, err := saveFrom(t, session, dir, "lot"); err != nil {
+		t.Fatalf("saving to a new file: got %v, want success", err)
+	}
+	return readFiles(t, dir)["lot"]
+}
+
+// The reasons that "save" gives for a backup.
+const (
+	editedReason = `has been edited or damaged, or doesn't come from this version's "save"`
+	missedReason = "has changes that this node has missed"
+)
+
+// checkBackup checks that saving to dir/lot has kept old as lot.bak and given reason in its remarks. If reason is empty, there
+// must be neither a backup nor a remark.
+func checkBackup(t *testing.T, dir, remarks, old, reason string) {
+	t.Helper()
+	if reason == "" {
+		checkEqual(t, "the remarks of save", remarks, "")
+		checkFileNames(t, dir, "after saving", "lot")
+		return
+	}
+	checkEqual(t, "the remarks of save", remarks, "note: kept the old file as lot.bak because it "+reason+"\n")
+	checkFileNames(t, dir, "after saving", "lot", "lot.bak")
+	checkContent(t, filepath.Join(dir, "lot.bak"), old)
+}
+
+// "save" must back up any file that isn't exactly as it wrote it, even if the lot has all the changes that the file lists.
+func TestSaveKeepsAlteredFile(t *testing.T) {
+	intact := savedBy(t, smallLot{})
+	beforeChecksum, _, _ := strings.Cut(intact, `,"checksum"`)
 	for name, c := range map[string]struct{ old, reason string }{
 		"empty file":            {"", ""},
-		"no vehicles":           {fileWith(), ""},
-		"one shared entry":      {fileWith(otherVehicle, sharedVehicle), ""},
-		"shared conflict":       {fileWith(conflict), ""},
-		"edited":                {"\ufeff" + fileWith(edited), ""},
-		"large and edited":      {"\ufeff" + fmt.Sprintf(sortedKeys, edited+","+otherVehicles(sampleSize)), ""},
-		"last in the sample":    {fileWith(otherVehicles(sampleSize-1), sharedVehicle, otherVehicle), ""},
-		"beyond the sample":     {fileWith(otherVehicles(sampleSize), sharedVehicle), unsampled},
-		"other plate":           {fileWith(otherVehicle), different},
-		"other time":            {fileWith(later), different},
-		"truncated":             {strings.TrimSuffix(fileWith(sharedVehicle), "]}\n"), damaged},
-		"truncated in the head": {`{"format":"parking lot","vers`, damaged},
-		"two lots in a row":     {fileWith(sharedVehicle) + fileWith(otherVehicle), damaged},
-		"misspelt list":         {strings.Replace(fileWith(sharedVehicle), "vehicles", "vehicle", 1), damaged},
+		"intact":                {intact, ""},
+		"vehicle added":         {strings.Replace(intact, "[\n", "[\n"+otherVehicle+",\n", 1), editedReason},
+		"setting edited":        {strings.Replace(intact, `"spaces":20`, `"spaces":21`, 1), editedReason},
+		"byte-order mark":       {"\ufeff" + intact, editedReason},
+		"no checksum":           {beforeChecksum + "}\n", editedReason},
+		"no vehicles":           {fileWith(), editedReason},
+		"truncated":             {beforeChecksum, editedReason},
+		"truncated in the head": {`{"format":"parking lot","vers`, editedReason},
+		"two lots in a row":     {intact + intact, editedReason},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			writeFiles(t, dir, map[string]string{"lot": c.old})
-			var wantNote, wantBackup string
-			if c.reason != "" {
-				wantNote = "note: kept the old file as lot.bak because it " + c.reason + "\n"
-				wantBackup = c.old
+
+			first, err1 := saveSmallLot(t, dir, "lot")
+			second, err2 := saveSmallLot(t, dir, "lot")
+
+			if err := errors.Join(err1, err2); err != nil {
+				t.Fatalf("saving twice: got %v, want success", err)
 			}
-			if note, err := saveSmallLot(t, dir, "lot"); err != nil || note != wantNote {
-				t.Errorf("save notes %q, %v, want %q", note, err, wantNote)
-			}
-			if files := readFiles(t, dir); files["lot.bak"] != wantBackup || files["lot"] == c.old {
-				t.Errorf("the directory holds %.200q", files)
-			}
-			if note, err := saveSmallLot(t, dir, "lot"); err != nil || note != "" {
-				t.Errorf("a second save notes %q, %v", note, err)
-			}
+			checkBackup(t, dir, first+second, c.old, c.reason)
 		})
 	}
 }

@@ -32,7 +32,6 @@ func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 			"cookie rotate":                "no node can write a new cookie to its cookie file",
 			"cookie rotat":                 `did you mean "rotate"?`,
 			"cookie show":                  `there are "cookie", "cookie rotate [FILE]" and "cookie accept [FILE]"`,
-			"cookie rotate next":           "give its whole path",
 			"cookie rotate " + next + "x":  "no such file",
 			"cookie rotate " + next + " x": "too many arguments",
 			"cookie accept":                "give one: cookie accept FILE",
@@ -41,6 +40,11 @@ func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
 				t.Errorf("%s: %v, want %s", line, err, want)
 			}
+		}
+		// The argument may be the cookie itself, typed by mistake.
+		err := larry.shell("").Exec(t.Context(), "cookie rotate limozeen")
+		if err == nil || !strings.Contains(err.Error(), "give its whole path") || strings.Contains(err.Error(), "limozeen") {
+			t.Errorf("rotating to a relative file that doesn't exist: got %v, want advice that doesn't repeat its name", err)
 		}
 		checkEqual(t, "rotate", strings.Join(strings.Fields(larry.mustExec("cookie rotate "+next)), " "),
 			"ok the cookie "+after+" is in use, and "+before+" is refused"+

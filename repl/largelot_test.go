@@ -3,6 +3,7 @@ package repl
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -28,7 +29,7 @@ func longestVehicle(i int) lot.Vehicle {
 	return vehicleDocument(lot.Vehicle{Plate: lot.Plate(plate), Entry: entry})
 }
 
-var largestHead = lotfile.Lot{Format: lotfile.Format, Version: lotfile.Version, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
+var largestHead = lotfile.Lot{Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
 
 // writtenSize saves the given number of maximum-length vehicles, subject to a size limit, and returns the bytes written.
 func writtenSize(count, limit int) (size int, err error) {
@@ -100,7 +101,7 @@ type brokenLot struct {
 }
 
 func (s brokenLot) Exec(ctx context.Context, line CommandLine, opt Options, out, remarks io.Writer) error {
-	if line.Text == "gates" {
+	if line.Name() != "read" {
 		return smallLot{}.Exec(ctx, line, opt, out, remarks)
 	}
 	_, _ = io.WriteString(out, s.text)
@@ -114,7 +115,7 @@ func TestSaveKeepsOlderFile(t *testing.T) {
 	_ = smallLot{}.Exec(t.Context(), Parse("read"), Options{}, &whole, nil)
 	gone := lot.Refuse(lot.Unknown, "larry ended before it answered")
 	cases := map[brokenLot]string{
-		{text: strings.Replace(whole.String(), "2026-", "2926-", 1)}: `"load" would refuse ABC 123, because it came in at 2926-`,
+		{text: strings.Replace(whole.String(), "2000-", "2926-", 1)}: `"load" would refuse ABC 123, because it came in at 2926-`,
 		{text: strings.TrimSuffix(whole.String(), "]}")}:             "", // truncated JSON; any error will do
 	}
 	for end := range whole.Len() + 1 {
@@ -146,8 +147,9 @@ func TestLargeLotComesBack(t *testing.T) {
 	}
 	slices.SortFunc(vehicles, func(a, b lot.Vehicle) int { return strings.Compare(string(a.Plate), string(b.Plate)) })
 	file := filepath.Join(t.TempDir(), "lot.json")
-	err := streamToFile(file, 0o600, func(w io.Writer) error { return largestHead.Write(w, slices.Values(vehicles), MaxSavedLotSize) })
-	if err != nil {
+	var content bytes.Buffer
+	err := largestHead.Write(&content, slices.Values(vehicles), MaxSavedLotSize)
+	if err := errors.Join(err, os.WriteFile(file, content.Bytes(), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	withCluster(t, func(t *testing.T, l *testCluster) {
@@ -159,8 +161,7 @@ func TestLargeLotComesBack(t *testing.T) {
 	var lists []string
 	for _, path := range []string{file, file + ".2"} {
 		text, _ := os.ReadFile(path)
-		_, list, _ := strings.Cut(string(text), "\n")
-		lists = append(lists, list)
+		lists = append(lists, vehicleLines(string(text)))
 	}
 	if lists[0] != lists[1] {
 		t.Errorf("%d bytes were loaded, and %d other bytes saved", len(lists[0]), len(lists[1]))

@@ -19,6 +19,11 @@ import (
 //go:embed internal/lotfile/testdata/example.json
 var exampleLot string
 
+// vehicleLines returns a saved lot without its first and last lines, which vary from one save to the next.
+func vehicleLines(file string) string {
+	return file[strings.Index(file, "\n"):strings.LastIndex(file, "]")]
+}
+
 // If two nodes load the same file concurrently, each vehicle must be restored only once. The CRDT ledger must also
 // restore conflicting entries.
 func TestSaveAndLoad(t *testing.T) {
@@ -59,11 +64,11 @@ func TestSaveAndLoad(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					want := saved[strings.Index(saved, "\n"):]
+					want := vehicleLines(saved)
 					if ledger == "raft" {
 						want = strings.Replace(want, `{"gate":2,"node":"gary","since":"2000-03-01T11:58:21Z"}`, "", 1)
 					}
-					if _, vehicles, _ := strings.Cut(string(text), "\n"); "\n"+vehicles != want {
+					if vehicles := vehicleLines(string(text)); vehicles != want {
 						t.Errorf("%s, the lot is%s\nwant%s", when, vehicles, want)
 					}
 				}

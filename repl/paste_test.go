@@ -117,24 +117,15 @@ func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 func TestExecIgnoresAPastedPrompt(t *testing.T) {
 	s := newTestShell(Options{})
 	s.Name = "larry"
-	for _, line := range []string{"larry> read", "  larry>\u00a0spaces", "larry>", "larry> # nothing", "larry> larry> faults", "gary> status"} {
+	for _, line := range []string{"larry> read", "  larry>\u00a0spaces", "larry>", "larry> # nothing", "larry> larry> faults"} {
 		if err := s.Exec(t.Context(), line); err != nil {
 			t.Errorf("Exec(%q): unexpected error: %v", line, err)
 		}
 	}
-	if got := strings.Join(s.echo.lines, "|"); got != "read|spaces|faults|status" {
+	if got := strings.Join(s.echo.lines, "|"); got != "read|spaces|faults" {
 		t.Errorf("%q was handed on", got)
 	}
-	want := "note: gary> is the prompt of another node; the command runs on larry; " +
-		`to run commands on several nodes, use "parking demo FILE"` + "\n"
-	if got := s.remarks.String(); got != want {
-		t.Errorf("the remarks are %q, want %q", got, want)
-	}
-	for _, line := range []string{"gary> kill-node", "gary> exit"} {
-		if err := s.Exec(t.Context(), line); err == nil || err.Error() != "gary> is the prompt of another node; leave it out to end larry" {
-			t.Errorf("%s at larry: %v", line, err)
-		}
-	}
+	checkEqual(t, "remarks", s.remarks.String(), "")
 	if err := s.Exec(t.Context(), "larry> exit"); !errors.Is(err, ErrQuit) {
 		t.Errorf("exit: %v", err)
 	}

@@ -44,6 +44,34 @@ func TestSaveSyncsDirectoriesAndToleratesFailure(t *testing.T) {
 	}
 }
 
+// If the old file's group can't be kept, its rights must not pass to the user's own group, in the new file or the backup. Nor
+// may a group that was shut out gain the rights of others.
+func TestLostGroupLosesItsRights(t *testing.T) {
+	fulldisk.Inject(t, fulldisk.Fault{Calls: []string{"fchown"}, Error: "EPERM", When: "1+"}, func(dir string) {
+		for old, want := range map[os.FileMode]os.FileMode{0o640: 0o600, 0o664: 0o604, 0o604: 0o600} {
+			name := fmt.Sprintf("lot%o", old)
+			writeFiles(t, dir, map[string]string{name: fileWith(otherVehicle)})
+			if err := os.Chmod(filepath.Join(dir, name), old); err != nil {
+				t.Fatal(err)
+			}
+
+			if _, err := saveSmallLot(t, dir, name); err != nil {
+				t.Fatalf("saving without the right to change the group: got %v, want success", err)
+			}
+
+			for _, file := range []string{name, name + ".bak"} {
+				info, err := os.Stat(filepath.Join(dir, file))
+				if err != nil {
+					t.Fatal(err)
+				}
+				if info.Mode() != want {
+					t.Errorf("after saving over a file with mode %v, %s has mode %v, want %v", old, file, info.Mode(), want)
+				}
+			}
+		}
+	})
+}
+
 // A bind-mounted file can't be replaced, so "save" must suggest mounting its directory instead, even if the save fails
 // before the rename because the directory is read-only, as is common in containers.
 func TestSaveToMountedFile(t *testing.T) {

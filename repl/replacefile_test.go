@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -39,7 +40,7 @@ func TestTemporaryFileIsBesideTarget(t *testing.T) {
 		beside = len(readFiles(t, dir))
 		elsewhere = len(readFiles(t, temp))
 		return nil
-	})
+	}, func() error { return nil })
 
 	if err != nil {
 		t.Fatalf("writing a file: got %v, want success", err)
@@ -75,6 +76,35 @@ func TestSaveKeepsOwnerGroupAndMode(t *testing.T) {
 		stat := info.Sys().(*syscall.Stat_t)
 		if got := (access{stat.Uid, stat.Gid, info.Mode()}); got != want {
 			t.Errorf("after saving, %s has the owner, group and mode %v, want %v", name, got, want)
+		}
+	}
+}
+
+// A rename ignores the permissions of the file that it replaces, and so does root. Both must respect a read-only file anyway.
+func TestReadOnlyFileIsRefused(t *testing.T) {
+	for name, replace := range map[string]func(path string) error{
+		"CheckReplaceable": func(path string) error { return CheckReplaceable(path, "a lot", func(io.Reader) bool { return true }) },
+		"ReplaceFile":      func(path string) error { return ReplaceFile(path, []byte("new"), 0o600) },
+		"save": func(path string) error {
+			_, err := saveSmallLot(t, "", path)
+			return err
+		},
+	} {
+		for _, old := range []string{"", fileWith(otherVehicle)} {
+			dir := t.TempDir()
+			path := filepath.Join(dir, "lot")
+			writeFiles(t, dir, map[string]string{"lot": old})
+			if err := os.Chmod(path, 0o444); err != nil {
+				t.Fatal(err)
+			}
+
+			err := replace(path)
+
+			if want := "it is read-only"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s on a read-only file of %d bytes: got %v, want an error that says %q", name, len(old), err, want)
+			}
+			checkContent(t, path, old)
+			checkFileNames(t, dir, "after "+name, "lot")
 		}
 	}
 }

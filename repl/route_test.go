@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parking/lot"
 	"parking/node/lab/testkit"
 )
 
@@ -48,10 +49,24 @@ func TestWrappedLineEndsNoOtherNode(t *testing.T) {
 					t.Errorf("%s at a prompt: %v", line, err)
 				}
 			}
+			if command != "quit" && !strings.HasPrefix(line, "watch") { // that would repeat forever
+				s.mustExec(t, line)
+				checkEqual(t, "after "+line+", larry ran", strings.Join(s.echo.lines, "|"), "")
+			}
 			s.Connect = nil
-			if err := s.Exec(t.Context(), line); err == nil || !strings.HasSuffix(err.Error(), "leave it out to end larry") {
-				t.Errorf("%s (%s) in a script: %v", line, command, err)
+			if err := s.Exec(t.Context(), line); err == nil || !strings.HasSuffix(err.Error(), `leave out "gary>" to run the command on larry`) {
+				t.Errorf("running %q (%s) without a Connector: got %v, want an error that gary is out of reach", line, command, err)
 			}
 		}
 	}
+}
+
+// A Session reaches only its own node, so it must refuse a line that is meant for another.
+func TestEngineRefusesAnotherNodesPrefix(t *testing.T) {
+	withCluster(t, func(_ *testing.T, l *testCluster) {
+		larry := l.start("larry")
+
+		larry.mustFail("gary> track_entry A 1", lot.Usage, `gary can't be reached from here; leave out "gary>" to run the command on larry`)
+		larry.mustExec("larry> track_entry A 1")
+	})
 }

@@ -1,7 +1,7 @@
 package repl
 
 import (
-	"os"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,22 +26,26 @@ func (a *terminal) mustSave(path, want string) {
 	}
 }
 
-func (a *terminal) mustKeepBackup(path string) {
+func (a *terminal) mustRefuseToSave(path string) {
 	a.t.Helper()
+	before := readFiles(a.t, filepath.Dir(path))
+
 	text, err := a.save(path)
+
 	if lot.CodeOf(err) != lot.Unreachable || !strings.Contains(err.Error(), "cut off from the lot") {
-		a.t.Errorf("save answers %q, %v", text, err)
+		a.t.Errorf("saving to %s: got %q, %v; want a refusal because the node is cut off", path, text, err)
 	}
-	if content, err := os.ReadFile(path); err != nil || !strings.Contains(string(content), "ONE") {
-		a.t.Errorf("the backup is %q, %v", content, err)
+	if after := readFiles(a.t, filepath.Dir(path)); !maps.Equal(after, before) {
+		a.t.Errorf("after the refused save: got the files %q, want %q", after, before)
 	}
 }
 
-// A node that restarts during a partition comes back empty. Until it catches up, it must not overwrite a file that
-// holds the missing vehicles, but it may save repeatedly to a new file.
+// A node that restarts during a partition comes back empty. Until it catches up, it must not replace a file that has
+// vehicles, or is too damaged to tell. It may save to any other file, and must report that the result is stale.
 func TestSaveWhileCutOff(t *testing.T) {
 	dir := t.TempDir()
 	backup := filepath.Join(dir, "lot.json")
+	writeFiles(t, dir, map[string]string{"empty": "", "no-vehicles": fileWith(), "damaged": `{"format":"parking lot","vers`})
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		ann, ben := l.start("ann"), l.start("ben")
 		ann.mustExec("track_entry ONE 1")
@@ -53,10 +57,13 @@ func TestSaveWhileCutOff(t *testing.T) {
 		ben.crash()
 		ben = l.start("ben")
 		ben.mustExec("track_entry TWO 1")
-		ben.mustKeepBackup(backup)
+		ben.mustRefuseToSave(backup)
 		ben.mustSave(filepath.Join(dir, "new.json"), "; ben is cut off from the lot, so the file has only its own copy")
+		ben.mustRefuseToSave(filepath.Join(dir, "new.json"))
+		ben.mustRefuseToSave(filepath.Join(dir, "damaged"))
 		ben.mustExec("track_entry THREE 1")
-		ben.json().mustSave(filepath.Join(dir, "new.json"), `"stale":true,"age_seconds":0}`)
+		ben.json().mustSave(filepath.Join(dir, "empty"), `"stale":true,"age_seconds":0}`)
+		ben.json().mustSave(filepath.Join(dir, "no-vehicles"), `"stale":true,"age_seconds":0}`)
 		ann.mustExec("heal")
 		ben.mustExec("await members 2")
 		ben.mustExec("await vehicle ONE")
@@ -75,7 +82,7 @@ func TestSaveWhileJoinIsSilent(t *testing.T) {
 		ann.mustSave(backup, "lot.json")
 		ann.crash()
 		ben := l.start("ben", func(c *node.Config) { c.Join = []string{ann.node.Addr()} })
-		ben.mustKeepBackup(backup)
+		ben.mustRefuseToSave(backup)
 		ben.mustExec("track_entry TWO 1")
 		ben.mustSave(backup, "1 vehicle saved in "+backup)
 		ben.mustExec("track_exit TWO 1")

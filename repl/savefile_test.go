@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +21,18 @@ import (
 )
 
 // A smallLot is a fake Session whose lot holds one vehicle, ABC 123.
-type smallLot struct{ Session }
+type smallLot struct {
+	Session
+	status string // the answer to "status"; by default, the lot has one change
+}
 
-func (smallLot) Exec(_ context.Context, line CommandLine, _ Options, out, _ io.Writer) error {
+func (s smallLot) Exec(_ context.Context, line CommandLine, _ Options, out, _ io.Writer) error {
 	answer := `{"gates":[{},{}]}`
-	if line.Text == "read" {
-		answer = `{"node":"larry","ledger":"crdt","digest":"1234","spaces":{"total":20},"vehicles":[{"plate":"ABC 123","gate":1,"node":"larry","since":"2026-03-01T12:00:00Z","conflicts":[]}]}`
+	switch line.Name() {
+	case "read":
+		answer = `{"node":"larry","ledger":"crdt","spaces":{"total":20},"vehicles":[{"plate":"ABC 123","gate":1,"node":"larry","since":"2000-01-01T00:00:00Z","conflicts":[]}]}`
+	case "status":
+		answer = cmp.Or(s.status, `{"version":{"larry/01":1}}`)
 	}
 	_, err := io.WriteString(out, answer)
 	return err
@@ -33,12 +40,7 @@ func (smallLot) Exec(_ context.Context, line CommandLine, _ Options, out, _ io.W
 
 func TestSaveOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "lot.json", func(path string) error {
-		s := newTestShell(Options{})
-		s.Session = smallLot{}
-		err := s.Exec(t.Context(), "save "+path)
-		if err != nil && s.SavedDigest != "" {
-			t.Error("the terminal believes that the lot is saved")
-		}
+		_, err := saveSmallLot(t, "", path)
 		return err
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
 }
@@ -90,18 +92,18 @@ func (s *changingLot) Exec(_ context.Context, line CommandLine, opt Options, out
 	if err := s.errs[line.Text]; err != nil {
 		return err
 	}
-	if line.Text == "gates" {
-		_, err := io.WriteString(out, `{"gates":[{},{},{},{},{},{},{},{},{},{},{}]}`)
+	if line.Name() != "read" {
+		_, err := io.WriteString(out, `{"version":{"larry/01":1},"gates":[{},{},{},{},{},{},{},{},{},{},{}]}`)
 		return err
 	}
 	vehicles := mapSlice(s.plates, func(p string) lot.Vehicle {
 		return lot.Vehicle{Plate: lot.Plate(p), Entry: lot.Entry{Gate: 11, Node: "larry", Since: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}}
 	})
-	return writeJSON(out, object{{"node", "larry"}, {"ledger", "raft"}, {"digest", fmt.Sprint(s.plates)}, {"age_seconds", 61}, {"spaces", object{{"total", 33}}}, {"vehicles", vehicles}})
+	return writeJSON(out, object{{"node", "larry"}, {"ledger", "raft"}, {"age_seconds", 61}, {"spaces", object{{"total", 33}}}, {"vehicles", vehicles}})
 }
 
-// After each save, the file must hold the latest lot, and the directory must contain nothing else except backups. A
-// failed save must leave the file unchanged.
+// After each save, the file must hold the latest lot, and the directory must contain nothing else. A failed save must
+// leave the file unchanged.
 func TestSaveAgainAndAgain(t *testing.T) {
 	dir := t.TempDir()
 	session := &changingLot{errs: make(map[string]error)}
@@ -110,7 +112,6 @@ func TestSaveAgainAndAgain(t *testing.T) {
 	s.Expand = func(path string) (string, error) { return strings.Replace(path, "~", "home", 1), nil }
 	noMajority := lot.Refuse(lot.Unreachable, "no majority")
 	want := []string(nil)
-	backups := 0
 	for i, c := range []struct {
 		plates string
 		errs   map[string]error
@@ -119,11 +120,13 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		{"A", nil, "ok   1 vehicle saved in ~lot\n"},
 		{"A B", nil, "ok   2 vehicles saved in ~lot\n"},
 		{"C", map[string]error{"gates": noMajority}, ""},
-		{"C", map[string]error{"read": lot.Refuse(lot.Refused, "no")}, ""},
-		{"C", map[string]error{"read": noMajority, "read --stale": noMajority}, ""},
-		{"", map[string]error{"read": noMajority}, ""}, // refused: the stale copy is empty, so the node may never have had the lot
-		{"C", map[string]error{"read": noMajority}, "ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; larry has no majority, so other nodes may have later changes\n"},
-		{"C", map[string]error{"read": lot.Refuse(lot.Unreachable, consensus.TwoLots+"; gary keeps the older one")},
+		{"C", map[string]error{"spaces": lot.Refuse(lot.Refused, "no")}, ""},
+		{"C", map[string]error{saveQuery: noMajority}, ""},
+		{"C", map[string]error{versionQuery: noMajority}, ""},
+		{"C", map[string]error{"spaces": noMajority, "read --stale": noMajority}, ""},
+		{"", map[string]error{"spaces": noMajority}, ""}, // refused: the stale copy is empty, so the node may never have had the lot
+		{"C", map[string]error{"spaces": noMajority}, "ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; larry has no majority, so other nodes may have later changes\n"},
+		{"C", map[string]error{"spaces": lot.Refuse(lot.Unreachable, consensus.TwoLots+"; gary keeps the older one")},
 			"ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; there are two lots, and the file has only the vehicles of this one\n"},
 		{"", nil, "ok   0 vehicles saved in ~lot\n"},
 		{"D E F", nil, "ok   3 vehicles saved in ~lot\n"},
@@ -135,9 +138,6 @@ func TestSaveAgainAndAgain(t *testing.T) {
 			t.Errorf("step %d: save answers %q, %v, want %q", i, s.out.String(), err, c.answer)
 		}
 		if c.answer != "" {
-			if len(want) > 0 && !slices.Contains(session.plates, want[0]) {
-				backups++
-			}
 			want = session.plates
 		}
 		f, err := os.Open(filepath.Join(dir, "homelot"))
@@ -163,12 +163,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 				t.Errorf(`step %d: saved lot has ledger %q, want "raft"`, i, saved.Ledger)
 			}
 		}
-		if wantDigest := fmt.Sprint(want); s.SavedDigest != wantDigest {
-			t.Errorf("step %d: after save, SavedDigest = %q, want %q", i, s.SavedDigest, wantDigest)
-		}
-		if files, err := os.ReadDir(dir); err != nil || len(files) != 1+backups {
-			t.Errorf("step %d: the directory has %v, %v", i, files, err)
-		}
+		checkFileNames(t, dir, fmt.Sprint("step ", i), "homelot")
 	}
 	if err := s.Exec(t.Context(), `save "~lot"`); err != nil {
 		t.Error(err)

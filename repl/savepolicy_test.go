@@ -2,6 +2,7 @@ package repl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,12 +15,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/lot/spans"
 	"parking/node"
 	"parking/node/event"
 	"parking/node/event/news"
+	"parking/repl/internal/lotfile"
 )
 
-const missedNote = "because it has changes that this node has missed\n"
+const missedNote = "because it " + missedReason + "\n"
 
 func checkFileNames(t *testing.T, dir, when string, want ...string) {
 	t.Helper()
@@ -28,7 +31,7 @@ func checkFileNames(t *testing.T, dir, when string, want ...string) {
 	}
 }
 
-// startThree starts larry, gary and harry, and parks a vehicle. That shared entry tells "save" that their lots are related.
+// startThree starts larry, gary and harry, and parks a vehicle.
 func (l *testCluster) startThree(ledger string) (larry, gary, harry *terminal) {
 	config := func(c *node.Config) { c.Ledger = ledger }
 	larry, gary, harry = l.start("larry", config), l.start("gary", config), l.start("harry", config)
@@ -98,23 +101,18 @@ func TestAlternatingSavesLeaveNoBackup(t *testing.T) {
 	}
 }
 
-// Clusters that load the same file get the same made-up replica IDs, so they can look like one cluster. "save" must not
-// be fooled into waiting for another cluster's changes or making a backup.
+// A job that starts a node, loads a file and saves it again must leave no backups. Lots that load the same vehicles get
+// the same made-up replica IDs, which must not fool "save" into waiting for the previous job's changes.
 func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	dir := t.TempDir()
-	file := filepath.Join(dir, "lot")
-	writeFiles(t, dir, map[string]string{"lot": strings.ReplaceAll(exampleLot, "2026-", "2000-")}) // virtual time starts in 2000
+	writeFiles(t, dir, map[string]string{"lot": fileWith(otherVehicle)})
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		for _, name := range []string{"larry", "gary", "harry"} {
-			alone := l.start(name, func(c *node.Config) { c.Directory = nil })
-			s := &Shell{Session: alone.Engine, Name: name, Out: io.Discard, Remarks: io.Discard}
-			if err := s.Exec(t.Context(), "load "+file); err != nil {
-				t.Fatalf("loading the file on %s: got %v, want success", name, err)
-			}
+			s := l.startAlone(name).shell(dir)
+			s.mustExec(t, "load lot")
 			begin := time.Now()
 
-			alone.mustSave(file, "2 vehicles saved in "+file)
-			alone.mustSave(file, "2 vehicles saved in "+file)
+			s.mustExec(t, "save lot\nsave lot")
 
 			if took := time.Since(begin); took != 0 {
 				t.Errorf("saving twice on %s took %v of virtual time, want no wait", name, took)
@@ -124,68 +122,200 @@ func TestSaveAfterLoadIsImmediateAndLeavesNoBackup(t *testing.T) {
 	})
 }
 
-// A lateLot is a smallLot whose version vector advances from 1 to 2 during "read", as if a change had just arrived.
-type lateLot struct {
-	smallLot
-	ledger  string
-	hasRead bool
+// startAlone starts a node with a lot of its own.
+func (l *testCluster) startAlone(name string) *terminal {
+	return l.start(name, func(c *node.Config) { c.Directory = nil })
 }
 
-func (s *lateLot) Exec(ctx context.Context, line CommandLine, opt Options, out, remarks io.Writer) error {
-	var answer strings.Builder
-	switch {
-	case line.Name() != "status":
-		s.hasRead = s.hasRead || line.Name() == "read"
-		_ = s.smallLot.Exec(ctx, line, opt, &answer, remarks)
-	case s.hasRead:
-		answer.WriteString(`{"version":{"larry/01":2}}`)
-	default:
-		answer.WriteString(`{"version":{"larry/01":1}}`)
-	}
-	_, err := io.WriteString(out, strings.Replace(answer.String(), "crdt", s.ledger, 1))
-	return err
+// shell opens a new Shell on the node, which saves to and loads from dir.
+func (a *terminal) shell(dir string) *testShell {
+	s := newTestShell(a.opt)
+	s.Session, s.Name = a.Engine, a.node.Name()
+	s.SaveDir = dir
+	return s
 }
 
-// The old file has a change that reaches the node while "save" is reading the lot. A CRDT snapshot might miss the
-// change, so "save" must make a backup. Under Raft it must not, because the read is linearizable.
-func TestChangeThatArrivesDuringSave(t *testing.T) {
-	old := strings.Replace(fileWith(sharedVehicle), `"spaces"`, `"seen":{"larry/01":2},"spaces"`, 1)
-	for ledger, want := range map[string][]string{"crdt": {"lot", "lot.bak"}, "raft": {"lot"}} {
-		dir := t.TempDir()
-		writeFiles(t, dir, map[string]string{"lot": old})
-		synctest.Test(t, func(t *testing.T) {
-			time.Sleep(time.Until(time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC))) // "save" rejects entries dated in the future
-			s := newTestShell(Options{})
-			s.Session = &lateLot{ledger: ledger}
-			s.SaveDir = dir
+// A load stands in for a backup only if it succeeded, in this terminal, with these very bytes, into the process that saves.
+func TestOnlyMatchingLoadSparesBackup(t *testing.T) {
+	old := fileWith(otherVehicle)
+	for name, c := range map[string]struct {
+		file, load string
+		between    func(l *testCluster, s *testShell)
+		reason     string
+	}{
+		"same bytes":         {file: old, load: "load lot"},
+		"copy of the file":   {file: old, load: "load ~/copy"},
+		"before another one": {file: old, load: "load lot\nload ~/other"},
+		"other bytes":        {file: old, load: "load ~/other", reason: editedReason},
+		"failed load":        {file: strings.TrimSuffix(old, "]}\n"), load: "load lot", reason: editedReason},
+		"another node":       {file: old, load: "gary> load lot", reason: editedReason},
+		"another terminal": {file: old, load: "load lot", reason: editedReason, between: func(_ *testCluster, s *testShell) {
+			s.Shell = Shell{Session: s.Session, Name: s.Name, Out: s.Out, Remarks: s.Remarks, SaveDir: s.SaveDir}
+		}},
+		"restarted node": {file: old, load: "load lot", reason: editedReason, between: func(l *testCluster, s *testShell) {
+			s.Session = l.startAlone("larry").Engine
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, elsewhere := t.TempDir(), t.TempDir()
+			writeFiles(t, dir, map[string]string{"lot": c.file})
+			writeFiles(t, elsewhere, map[string]string{"copy": old, "other": old + "\n"})
+			withCluster(t, func(t *testing.T, l *testCluster) {
+				s := l.startAlone("larry").shell(dir)
+				s.Expand = expandHome(elsewhere)
+				gary := l.startAlone("gary")
+				s.Connect = func(context.Context, string) (Session, func(), error) { return gary.Engine, func() {}, nil }
+				if err, wantErr := s.Exec(t.Context(), c.load), c.file != old; (err != nil) != wantErr {
+					t.Fatalf("running %q: got the error %v, want one: %t", c.load, err, wantErr)
+				}
+				if c.between != nil {
+					c.between(l, s)
+				}
 
-			if err := s.Exec(t.Context(), "save lot"); err != nil {
-				t.Errorf("saving under %s: got %v, want success", ledger, err)
-			}
+				s.mustExec(t, "save lot")
 
-			checkFileNames(t, dir, "after saving under "+ledger, want...)
+				checkBackup(t, dir, s.remarks.String(), c.file, c.reason)
+			})
 		})
 	}
 }
 
-// A lagging node may find that a newer file shares no vehicle with its own lot. The note about the backup must also
-// mention the missed changes, or the file would seem merely unrelated.
-func TestNoteGivesBothReasonsForBackup(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "lot")
-	withCluster(t, func(t *testing.T, l *testCluster) {
-		larry, _, harry := l.startThree("crdt")
-		larry.mustExec("partition larry gary | harry")
-		larry.mustExec("track_exit STAYS")
-		larry.mustExec("track_entry NEW 1")
-		larry.mustSave(file, "saved in "+file)
+// A gappyNode reports a made-up version, so that a test can choose its gaps.
+type gappyNode struct {
+	Node
+	changes lotfile.Changes
+}
 
-		text, err := harry.save(file)
-
-		want := "because it shares no entry with the current lot and has changes that this node has missed\n"
-		if err != nil || !strings.Contains(text, want) {
-			t.Errorf("saving on the lagging node: got %q, %v; want success and a note ending in %q", text, err, want)
+func (n gappyNode) Status() node.Status {
+	s := n.Node.Status()
+	s.Version = make(map[string]uint64)
+	s.Cloud = make(map[string]spans.Set)
+	for replica, seqs := range n.changes {
+		s.Version[replica] = seqs[0].Last // every set in these tests starts at 1
+		if len(seqs) > 1 {
+			s.Cloud[replica] = seqs[1:]
+			s.Lag++
 		}
-	})
+	}
+	return s
+}
+
+// "save" must keep a file if and only if it has a change that the node is missing, on either side of a gap. It must wait for
+// such a change only if the file is from the same lot, and never for one that the file doesn't have either.
+func TestSaveComparesChanges(t *testing.T) {
+	larry := func(seqs spans.Set) lotfile.Changes { return lotfile.Changes{"larry/01": seqs} }
+	upTo := lotfile.UpTo
+	withGap := func(last uint64) spans.Set { return spans.Set{{First: 1, Last: 2}, {First: 5, Last: last}} }
+	for name, c := range map[string]struct {
+		file, node lotfile.Changes
+		reason     string
+		wait       time.Duration
+	}{
+		"node is ahead":      {larry(upTo(2)), larry(upTo(3)), "", 0},
+		"node is behind":     {larry(upTo(3)), larry(upTo(2)), missedReason, catchUpTimeout},
+		"unknown author":     {lotfile.Changes{"larry/01": upTo(2), "gary/02": upTo(1)}, larry(upTo(2)), missedReason, catchUpTimeout},
+		"another lot":        {lotfile.Changes{"larry/02": upTo(2)}, larry(upTo(2)), missedReason, 0},
+		"change after a gap": {larry(withGap(5)), larry(upTo(4)), missedReason, catchUpTimeout},
+		"behind after a gap": {larry(withGap(6)), larry(withGap(5)), missedReason, catchUpTimeout},
+		"change in the gap":  {larry(upTo(3)), larry(withGap(5)), missedReason, catchUpTimeout},
+		"permanent gap":      {larry(withGap(5)), larry(withGap(6)), "", 0},
+		"filled gap":         {larry(withGap(5)), larry(upTo(5)), "", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			withCluster(t, func(t *testing.T, l *testCluster) {
+				n := l.start("larry").node
+				old := savedBy(t, &Engine{Node: gappyNode{n, c.file}})
+				writeFiles(t, dir, map[string]string{"lot": old})
+				begin := time.Now()
+
+				remarks, err := saveFrom(t, &Engine{Node: gappyNode{n, c.node}}, dir, "lot")
+
+				if err != nil {
+					t.Fatalf("saving: got %v, want success", err)
+				}
+				if took := time.Since(begin); took != c.wait {
+					t.Errorf("saving took %v of virtual time, want %v", took, c.wait)
+				}
+				checkBackup(t, dir, remarks, old, c.reason)
+			})
+		})
+	}
+}
+
+// A node of version 0.8.0 reports that it has gaps, but not what lies beyond them. No later save can show that it has all of
+// that file's changes.
+func TestFileWithUnknownChangesGetsBackup(t *testing.T) {
+	lagging := smallLot{status: `{"version":{"larry/01":2},"lag":1}`}
+	old := savedBy(t, lagging)
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"lot": old})
+
+	remarks, err := saveFrom(t, lagging, dir, "lot")
+
+	if err != nil {
+		t.Fatalf("saving again: got %v, want success", err)
+	}
+	checkBackup(t, dir, remarks, old, editedReason)
+}
+
+// A busyLot is a smallLot that calls onRead whenever it is read.
+type busyLot struct {
+	smallLot
+	onRead func(*busyLot)
+}
+
+func (s *busyLot) Exec(ctx context.Context, line CommandLine, opt Options, out, remarks io.Writer) error {
+	if line.Name() == "read" {
+		s.onRead(s)
+	}
+	return s.smallLot.Exec(ctx, line, opt, out, remarks)
+}
+
+const twoChanges = `{"version":{"larry/01":2}}`
+
+// A change that arrives while "save" is reading the lot may or may not be in the snapshot. It must count as missing from the
+// lot, but as part of the new file.
+func TestChangeThatArrivesDuringSave(t *testing.T) {
+	busy := func() Session { return &busyLot{onRead: func(s *busyLot) { s.status = twoChanges }} }
+	for name, c := range map[string]struct{ first, second Session }{
+		"during the first save":  {busy(), smallLot{}},
+		"during the second save": {smallLot{status: twoChanges}, busy()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			old := savedBy(t, c.first)
+			writeFiles(t, dir, map[string]string{"lot": old})
+			synctest.Test(t, func(t *testing.T) {
+				remarks, err := saveFrom(t, c.second, dir, "lot")
+
+				if err != nil {
+					t.Fatalf("saving: got %v, want success", err)
+				}
+				checkBackup(t, dir, remarks, old, missedReason)
+			})
+		})
+	}
+}
+
+// "save" must judge the file that it is about to replace, not the one that it found when it started.
+func TestSaveKeepsFileThatAppearsDuringRead(t *testing.T) {
+	newer := savedBy(t, smallLot{status: twoChanges})
+	for name, before := range map[string]map[string]string{"no file": nil, "covered file": {"lot": savedBy(t, smallLot{})}} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			writeFiles(t, dir, before)
+			var replaceErr error
+			session := &busyLot{onRead: func(*busyLot) { replaceErr = ReplaceFile(filepath.Join(dir, "lot"), []byte(newer), 0o600) }}
+
+			remarks, err := saveFrom(t, session, dir, "lot")
+
+			if err := errors.Join(err, replaceErr); err != nil {
+				t.Fatalf("saving while another process replaces the file: got %v, want success", err)
+			}
+			checkBackup(t, dir, remarks, newer, missedReason)
+		})
+	}
 }
 
 func TestSaveKeepsFileThatWasSavedMeanwhile(t *testing.T) {
@@ -247,7 +377,7 @@ func TestLivePagesHideVersionQueries(t *testing.T) {
 
 		larry.mustSave(file, "saved in "+file)
 
-		if want := []string{"gates", "read"}; !slices.Equal(got, want) {
+		if want := []string{"spaces", "gates", "read --stale"}; !slices.Equal(got, want) {
 			t.Errorf("saving: got the commands %q on the page, want %q", got, want)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,6 +64,13 @@ func newTestShell(opt Options) *testShell {
 	s := &testShell{}
 	s.Shell = Shell{Session: &s.echo, Options: opt, Out: &s.out, Remarks: &s.remarks}
 	return s
+}
+
+func (s *testShell) mustExec(t *testing.T, text string) {
+	t.Helper()
+	if err := s.Exec(t.Context(), text); err != nil {
+		t.Fatalf("running %q: got %v, want success", text, err)
+	}
 }
 
 func TestShellSendsCommandsToItsSession(t *testing.T) {
@@ -136,6 +144,55 @@ func TestRunEndsWithItsContext(t *testing.T) {
 	if err := s.Run(ctx, "stdin", strings.NewReader("read\n")); !errors.Is(err, context.Canceled) || len(s.echo.lines) > 0 {
 		t.Errorf("%v after %q", err, s.echo.lines)
 	}
+}
+
+func TestAwaitCommand(t *testing.T) {
+	utf16 := func(text string) string {
+		return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+	}
+	for name, c := range map[string]struct {
+		input string
+		found bool
+	}{
+		"nothing":           {"", false},
+		"only comments":     {"# read\n\n \t\r\n  # spaces", false},
+		"after comments":    {"# one\n\nread\nspaces\n", true},
+		"no line end":       {"read", true},
+		"unknown command":   {"raed\n", true},
+		"long script":       {strings.Repeat("# one\n", 5000) + strings.Repeat("read\n", 5000), true},
+		"UTF-16":            {utf16("# one\r\nread\r\nspaces\r\n"), true},
+		"comment in UTF-16": {utf16("# one\r\n\r\n"), false},
+	} {
+		replay, found := AwaitCommand(strings.NewReader(c.input))
+
+		if found != c.found {
+			t.Errorf("%s: AwaitCommand found a command: %t, want %t", name, found, c.found)
+		}
+		if got, err := io.ReadAll(replay); err != nil || string(got) != c.input {
+			t.Errorf("%s: the replay has %d bytes (%.40q), %v; want the %d of the input", name, len(got), got, err, len(c.input))
+		}
+	}
+}
+
+// A program may wait for the first answer before it writes more, so AwaitCommand must not wait for a second line.
+func TestAwaitCommandReturnsAtFirstCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		defer w.Close()
+		var returned atomic.Bool
+		go func() {
+			AwaitCommand(r)
+			returned.Store(true)
+		}()
+
+		for _, line := range []string{"# one\n", "\n", "read\n"} {
+			fmt.Fprint(w, line)
+			synctest.Wait()
+			if got, want := returned.Load(), line == "read\n"; got != want {
+				t.Fatalf("after the line %q, AwaitCommand has returned: %t, want %t", line, got, want)
+			}
+		}
+	})
 }
 
 func TestSource(t *testing.T) {

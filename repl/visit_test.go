@@ -1,10 +1,9 @@
 package repl
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"os"
-	"path/filepath"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -55,16 +54,11 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 			t.Errorf("Exec(%q): unexpected error: %v", line, err)
 		}
 	}
-	switch err := s.Exec(t.Context(), "quit"); {
-	case !errors.Is(err, ErrQuit):
-		t.Errorf("quit while visiting gary: got error %v, want ErrQuit", err)
-	case s.Name != "gary":
-		t.Errorf("after quit, the prompt is on %s, want it to stay on gary until Return", s.Name)
-	case !s.Return():
-		t.Error("Return() while visiting gary = false, want true")
-	case s.Name != "larry":
-		t.Errorf("after Return, the prompt is on %s, want larry", s.Name)
-	case s.Return():
+	s.mustExec(t, "quit")
+	if s.Name != "larry" {
+		t.Errorf("after quit, the prompt is on %s, want larry", s.Name)
+	}
+	if s.Return() {
 		t.Error("Return() when already back on larry = true, want false")
 	}
 	_ = s.Exec(t.Context(), "faults")
@@ -76,18 +70,44 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	}
 }
 
-// A node prefix such as "gary>" inside a sourced file must not send commands to that node.
-func TestSourceStaysOnItsNode(t *testing.T) {
-	s, gary, _ := newVisitor()
-	path := filepath.Join(t.TempDir(), "commands")
-	if err := os.WriteFile(path, []byte("gary> read\ngary>\nspaces\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Exec(t.Context(), "source "+path); err != nil {
-		t.Error(err)
-	}
-	checkEqual(t, "larry ran", strings.Join(s.echo.lines, "|"), "read|spaces")
-	if len(gary.lines) > 0 {
-		t.Errorf("gary ran %q", gary.lines)
+// A prefix must mean the same in a script or a sourced file as at a prompt.
+func TestPrefixesInScripts(t *testing.T) {
+	const outOfReach = `script:1: gary can't be reached from here; leave out "gary>" to run the command on larry`
+	for name, c := range map[string]struct {
+		script, file string // script may source the file as ~/file
+		noConnector  bool
+		larry, gary  string // what each node must run
+		err          string
+	}{
+		"one line":                    {script: "gary> read\nspaces", larry: "spaces", gary: "read"},
+		"bare prefix until quit":      {script: "gary>\nread\nquit\nspaces\nquit\nfaults", larry: "spaces", gary: "read", err: ErrQuit.Error()},
+		"visited node dies":           {script: "gary>\nkill-node\nspaces", larry: "spaces", gary: "kill-node"},
+		"unreachable":                 {script: "moe> read\nspaces", err: "script:1: moe does not run here"},
+		"unreachable, bare":           {script: "moe>\nspaces", err: "script:1: moe does not run here"},
+		"no Connector":                {script: "gary> read\nspaces", noConnector: true, err: outOfReach},
+		"no Connector, bare":          {script: "gary>\nspaces", noConnector: true, err: outOfReach},
+		"no Connector, own name":      {script: "larry> read\nlarry>\nspaces", noConnector: true, larry: "read|spaces"},
+		"in a file":                   {script: "source ~/file", file: "gary> read\nspaces", larry: "spaces", gary: "read"},
+		"unreachable in a file":       {script: "source ~/file", file: "moe> read\nspaces", err: "script:1: ~/file:1: moe does not run here"},
+		"bare prefix ends with file":  {script: "source ~/file\nspaces", file: "gary>\nread", larry: "spaces", gary: "read"},
+		"quit in a file ends a visit": {script: "source ~/file", file: "gary>\nread\nquit\nspaces", larry: "spaces", gary: "read"},
+		"visit outlasts a file":       {script: "gary>\nsource ~/file\nfaults\nquit\nspaces", file: "read", larry: "spaces", gary: "read|faults"},
+		"file on another node":        {script: "gary> source ~/file\nspaces", file: "read", larry: "spaces", gary: "read"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			writeFiles(t, dir, map[string]string{"file": c.file})
+			s, gary, _ := newVisitor()
+			s.Expand = expandHome(dir)
+			if c.noConnector {
+				s.Connect = nil
+			}
+
+			err := s.Run(t.Context(), "script", strings.NewReader(c.script))
+
+			checkEqual(t, "the script's error", fmt.Sprint(err), cmp.Or(c.err, "<nil>"))
+			checkEqual(t, "larry ran", strings.Join(s.echo.lines, "|"), c.larry)
+			checkEqual(t, "gary ran", strings.Join(gary.lines, "|"), c.gary)
+		})
 	}
 }

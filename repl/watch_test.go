@@ -37,6 +37,7 @@ func TestWatchOnScreenSurvivesOnlyRefusals(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newTestShell(Options{Format: Table})
 			s.Session = failingSession{err: c.err}
+			s.IsPrompt = true
 			s.Size = func() (int, int) { return 80, 24 }
 			s.Connect = func(context.Context, string) (Session, func(), error) { return nil, nil, refusal }
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -48,4 +49,19 @@ func TestWatchOnScreenSurvivesOnlyRefusals(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A script can reach other nodes just like a prompt, but nobody is there to interrupt a "watch" that keeps failing.
+func TestWatchInScriptStopsAtRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _, _ := newVisitor()
+		refusal := lot.Refuse(lot.Unreachable, "no quorum")
+		s.Session = failingSession{err: refusal}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+
+		if err := s.Exec(ctx, "watch read"); !errors.Is(err, refusal) {
+			t.Errorf("watching a refused command in a script: got %v, want %v", err, refusal)
+		}
+	})
 }

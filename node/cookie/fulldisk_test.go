@@ -1,6 +1,7 @@
 package cookie
 
 import (
+	"errors"
 	"os"
 	"os/signal"
 	"strings"
@@ -17,8 +18,26 @@ func TestCookieOnFullDisk(t *testing.T) {
 		if err != nil || made {
 			return err
 		}
-		return Replace(path, former, Random())
+		err = Replace(path, former, Random())
+		// A failed Replace may leave its backup, because a concurrent one may be relying on it.
+		if kept, _ := Read(path + ".bak"); err != nil && kept == former {
+			_ = os.Remove(path + ".bak")
+		}
+		return err
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
+}
+
+func TestFailedBackupKeepsCookie(t *testing.T) {
+	fulldisk.Inject(t, fulldisk.Fault{Calls: []string{"linkat"}, Error: "ENOSPC", When: "1+"}, func(string) {
+		path := cookieIn(t, "old")
+
+		err := Replace(path, "old", "new")
+
+		if !errors.Is(err, ErrFile) {
+			t.Errorf("replacing a cookie that can't be backed up: got %v, want ErrFile", err)
+		}
+		checkCookies(t, path, map[string]string{"cookie": "old"})
+	})
 }
 
 // A network file system may not report that it is full until fsync. Load must still leave no file behind.

@@ -2,6 +2,7 @@ package cookie
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,9 +43,47 @@ func TestReplace(t *testing.T) {
 	if err := Replace(path, "old", "new"); err != nil {
 		t.Errorf("what another node of this host has done already: %v", err)
 	}
-	if left, _ := os.ReadDir(filepath.Dir(path)); len(left) != 1 {
-		t.Errorf("%d files are left", len(left))
+	checkCookies(t, path, map[string]string{"cookie": "new", "cookie.bak": "old"})
+}
+
+// checkCookies checks that the directory of path has exactly the wanted cookies, keyed by file name, and that all are private.
+func checkCookies(t *testing.T, path string, want map[string]string) {
+	t.Helper()
+	dir := filepath.Dir(path)
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
 	}
+	got := make(map[string]string)
+	for _, e := range entries {
+		info, err := e.Info()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if info.Mode() != 0o600 {
+			t.Errorf("after Replace, %s has mode %v, want %v", e.Name(), info.Mode(), os.FileMode(0o600))
+		}
+		if got[e.Name()], err = Read(filepath.Join(dir, e.Name())); err != nil {
+			t.Errorf("reading %s after Replace: got %v, want success", e.Name(), err)
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("after Replace: got the cookies %q, want %q", got, want)
+	}
+}
+
+// Another cluster may still use any former cookie, so Replace must keep each of them, but only once.
+func TestReplaceKeepsFormerCookies(t *testing.T) {
+	cookies := []string{"one", "two", "one", "two", "three", "four"}
+	path := cookieIn(t, cookies[0])
+
+	for i, next := range cookies[1:] {
+		if err := Replace(path, cookies[i], next); err != nil {
+			t.Fatalf("replacing %q with %q: got %v, want success", cookies[i], next, err)
+		}
+	}
+
+	checkCookies(t, path, map[string]string{"cookie": "four", "cookie.bak": "one", "cookie.bak2": "two", "cookie.bak3": "three"})
 }
 
 func TestReplaceRefuses(t *testing.T) {
@@ -73,7 +112,7 @@ func TestReplaceRefuses(t *testing.T) {
 	}
 }
 
-// If the user owns the file, its replacement must have mode 0600 regardless of the old mode and the umask.
+// If the user owns the file, its replacement and the backup must have mode 0600 regardless of the old mode and the umask.
 func TestReplaceSetsTheMode(t *testing.T) {
 	for _, mode := range []os.FileMode{0o400, 0o600, 0o700} {
 		path := cookieIn(t, "old")
@@ -86,9 +125,7 @@ func TestReplaceSetsTheMode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if is, err := os.Stat(path); err != nil || is.Mode() != 0o600 {
-			t.Errorf("from %v to %v, %v", mode, is.Mode(), err)
-		}
+		checkCookies(t, path, map[string]string{"cookie": "new", "cookie.bak": "old"})
 	}
 }
 
@@ -104,12 +141,14 @@ func TestReplaceAnotherUsersFile(t *testing.T) {
 		if got, err := Read(path); got != "new" || err != nil {
 			t.Errorf(`after replacing another user's file with mode %v, Read = %q, %v; want "new", nil`, mode, got, err)
 		}
-		is, err := os.Stat(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if user, group := ownerOf(is); user != 65532 || group != 65531 || is.Mode() != mode {
-			t.Errorf("the file of user 65532 and group 65531 with mode %v has %d, %d and %v", mode, user, group, is.Mode())
+		for _, file := range []string{path, path + ".bak"} {
+			is, err := os.Stat(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if user, group := ownerOf(is); user != 65532 || group != 65531 || is.Mode() != mode {
+				t.Errorf("after Replace, %s has user %d, group %d and mode %v; want 65532, 65531 and %v", file, user, group, is.Mode(), mode)
+			}
 		}
 	}
 }
@@ -142,6 +181,9 @@ func TestReplaceKeepsLineEnds(t *testing.T) {
 		if err := Replace(path, next, "newer"); err != nil {
 			t.Errorf("after %q: %v", next, err)
 		}
+		if got, err := Read(path + ".bak2"); !Same(got, next) || err != nil {
+			t.Errorf("reading the backup of %q: got %q, %v; want the same cookie", next, got, err)
+		}
 	}
 }
 
@@ -172,7 +214,7 @@ func TestOverwrite(t *testing.T) {
 }
 
 // Nodes on one host may replace the same file concurrently. All must succeed, and readers must see either the old
-// cookie or the new one.
+// cookie or the new one. There must be only one backup.
 func TestReplaceTogether(t *testing.T) {
 	path := cookieIn(t, "old")
 	var wg sync.WaitGroup
@@ -189,4 +231,6 @@ func TestReplaceTogether(t *testing.T) {
 		})
 	}
 	wg.Wait()
+
+	checkCookies(t, path, map[string]string{"cookie": "new", "cookie.bak": "old"})
 }

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// exampleLot pins the format of a saved lot. Changing it requires a new format version.
+// exampleLot pins the format of a saved lot. Changing it requires a new format version. It has no checksum, which is
+// optional.
 //
 //go:embed testdata/example.json
 var exampleLot string
@@ -23,8 +24,9 @@ func TestSavedLot(t *testing.T) {
 		t.Fatal(err)
 	}
 	var again strings.Builder
-	if err := want.Write(&again, slices.Values(want.Vehicles), MaxSize); err != nil || again.String() != exampleLot {
-		t.Errorf("%v, written again, the file is\n%s", err, &again)
+	withChecksum := strings.TrimSuffix(exampleLot, "}\n") + `,"checksum":"17d2222369a3316638d5075cbb807349"}` + "\n"
+	if err := want.Write(&again, slices.Values(want.Vehicles), MaxSize); err != nil || again.String() != withChecksum {
+		t.Errorf("writing the example again: got %v and\n%s\nwant\n%s", err, &again, withChecksum)
 	}
 	windows, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(exampleLot, "\n", "\r\n"))
 	if err != nil {

@@ -22,9 +22,10 @@ func TestCheckCommands(t *testing.T) {
 		"larry> set space 3":           `did you mean "spaces"?`,
 		"larry> link a>b delay fast":   "takes a duration",
 		"larry> time maybe":            "on or off",
-		"larry> gary> quit":            "leave it out",
+		"larry> gary> raed":            `did you mean "read"?`,
 
 		"larry> link --keep a>b cut":    accepted,
+		"larry> gary> kill-node":        accepted,
 		"! larry> restart gary":         accepted,
 		"? larry> watch gates":          accepted,
 		"larry> ui\n   raft: error":     accepted,

@@ -73,6 +73,29 @@ func TestCommandsKeepTheirOrder(t *testing.T) {
 	}
 }
 
+// A prefix inside a step must reach its node, if that is running. A bare one must not affect the next step.
+func TestPrefixesInsideSteps(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "commands")
+	if err := os.WriteFile(file, []byte("gary> status\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	r := playScript(t.Context(), t, testConfig(t, io.Discard), `start larry gary
+larry> source `+file+`
+   --sname gary
+larry> gary>
+larry> status
+   --sname larry
+larry> gary> kill-node
+! larry> source `+file+`
+   gary is not running at this point of the session
+`)
+
+	if r.Err != nil {
+		t.Errorf("playing a session with prefixes inside its steps: got %v, want success", r.Err)
+	}
+}
+
 func TestTranscript(t *testing.T) {
 	var out bytes.Buffer
 	r := playScript(t.Context(), t, testConfig(t, &out), `# One lot.

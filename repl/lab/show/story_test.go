@@ -2,8 +2,10 @@ package show
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"parking/node/disk/fulldisk"
@@ -33,7 +35,7 @@ func TestSaveStory(t *testing.T) {
 		at("none/new.park"): "cannot write " + at("none/new.park") + ": no such file or directory",
 	} {
 		got := ""
-		if err := SaveStory(nil, path, story); err != nil {
+		if err := SaveStory(nil, path, story, io.Discard); err != nil {
 			got = err.Error()
 		}
 		if got != want {
@@ -54,8 +56,47 @@ func TestSaveStory(t *testing.T) {
 	}
 }
 
+// The user may have edited an earlier story, so SaveStory must keep one that differs, and say so.
+func TestSaveStoryKeepsDifferingFile(t *testing.T) {
+	const story = "# A session of 1 March 2026, 08:30 UTC\n\nstart larry\n"
+	for name, c := range map[string]struct {
+		old    string
+		isKept bool
+	}{
+		"edited": {story + "# my notes\n", true},
+		"equal":  {story, false},
+		"empty":  {"", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "x.park")
+			if err := os.WriteFile(path, []byte(c.old), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var remarks strings.Builder
+
+			if err := SaveStory(nil, path, story, &remarks); err != nil {
+				t.Fatalf("saving the story: got %v, want success", err)
+			}
+
+			wantNote := ""
+			backup, err := os.ReadFile(path + ".bak")
+			if c.isKept {
+				wantNote = "note: kept the old file as " + path + ".bak because it differs from the new one\n"
+				if string(backup) != c.old {
+					t.Errorf("reading the backup: got %q, %v; want %q", backup, err, c.old)
+				}
+			} else if !errors.Is(err, os.ErrNotExist) {
+				t.Errorf("reading the backup: got %q, %v; want no such file", backup, err)
+			}
+			if got := remarks.String(); got != wantNote {
+				t.Errorf("saving the story: got the remarks %q, want %q", got, wantNote)
+			}
+		})
+	}
+}
+
 func TestStoryOnFullDisk(t *testing.T) {
 	fulldisk.TestWriter(t, "x.park", func(path string) error {
-		return SaveStory(nil, path, "# A session of 1 March 2026, 08:30 UTC\n")
+		return SaveStory(nil, path, "# A session of 1 March 2026, 08:30 UTC\n", io.Discard)
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
 }
