@@ -28,7 +28,7 @@ func TestCookieOnFullDisk(t *testing.T) {
 }
 
 func TestFailedBackupKeepsCookie(t *testing.T) {
-	fulldisk.Inject(t, fulldisk.Fault{Calls: []string{"linkat"}, Error: "ENOSPC", When: "1+"}, func(string) {
+	fulldisk.Inject(t, fulldisk.Fault{Calls: []string{"fsync"}, Error: "ENOSPC", When: "1"}, func(string) {
 		path := cookieIn(t, "old")
 
 		err := Replace(path, "old", "new")
