@@ -69,7 +69,7 @@ func savedBy(t *testing.T, session Session) string {
 
 // The reasons that "save" gives for a backup.
 const (
-	editedReason = `has been edited or damaged, or doesn't come from this version's "save"`
+	editedReason = "may have been edited or damaged, or saved by an earlier version"
 	missedReason = "has changes that this node has missed"
 )
 

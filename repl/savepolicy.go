@@ -36,7 +36,7 @@ func (c *call) whyKeep(file lotFile, ours nodeVersion) string {
 	case slices.Contains(c.shell.loaded, loadedFile{hash, ours.Incarnation}):
 		return ""
 	case len(changes) == 0:
-		return `has been edited or damaged, or doesn't come from this version's "save"`
+		return "may have been edited or damaged, or saved by an earlier version"
 	case !ours.changes().Covers(changes):
 		return "has changes that this node has missed"
 	}

@@ -68,3 +68,17 @@ func (c *call) saveReading(file lotFile, noMajority error) (*readingStream, erro
 	}
 	return r, nil
 }
+
+// WriteLot writes n's own copy as a saved lot, even after n has stopped. It leaves out the time and the version, so equal copies
+// yield the same bytes. Write errors are left for the caller to detect.
+func WriteLot(w io.Writer, n Node) error {
+	r := n.Read()
+	vehicles := func(yield func(lot.Vehicle) bool) {
+		for v := range r.Vehicles("") {
+			if !yield(vehicleDocument(v)) {
+				return
+			}
+		}
+	}
+	return lotfile.Lot{Ledger: r.Ledger, Spaces: r.Spaces.Total, Gates: n.Gates()}.Write(w, vehicles, lotfile.MaxSize)
+}

@@ -165,7 +165,8 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	}
 	for _, secret := range []string{first, second} {
 		err := filepath.WalkDir(dir[0], func(path string, d fs.DirEntry, err error) error {
-			if err != nil || !d.Type().IsRegular() || path == process.CookieFile(dir[0]) {
+			isCookieFile := strings.HasPrefix(path, process.CookieFile(dir[0])) // or its backup
+			if err != nil || !d.Type().IsRegular() || isCookieFile {
 				return nil // ignore err, since a running node may have just deleted the file
 			}
 			if b, err := os.ReadFile(path); err == nil && bytes.Contains(b, []byte(secret)) {

@@ -31,7 +31,6 @@ import (
 // A test can adjust the program by setting these variables in its environment:
 //
 //	TEST_NO_NODE     "parking lab" doesn't wait for its first node
-//	TEST_QUIT_DELAY  keep the delay before a quit that would lose the lot
 //	TEST_NO_POLLING  line editing fails, as if the terminal couldn't be polled
 func TestMain(m *testing.M) {
 	testkit.SetParallel(8)
@@ -39,9 +38,6 @@ func TestMain(m *testing.M) {
 		"parking": func() {
 			if os.Getenv("TEST_NO_NODE") != "" { // the fake tmux starts no nodes to wait for
 				tmux.FirstNodeTimeout = 0
-			}
-			if os.Getenv("TEST_QUIT_DELAY") == "" {
-				console.QuitDelay = 0
 			}
 			if os.Getenv("TEST_NO_POLLING") != "" {
 				console.RunPrompt = func(context.Context, prompt.Config) error {

@@ -48,17 +48,17 @@ func TestNamelessNodeJoinsOwnAddress(t *testing.T) {
 	h, port := newHost(t), freePort(t)
 	own := "127.0.0.1:" + port
 	forms := []string{own, "localhost:" + port, "0.0.0.0:" + port, "[::ffff:127.0.0.1]:" + port, forward(t, own)}
-	wantName := func(name string, flags ...string) {
-		if out := h.run(append(flags, "--format", "json", "-c", "status")...); !strings.Contains(out, `"node":"`+name+`"`) {
-			t.Errorf("with %v, status answers %s, want %s", flags, out, name)
-		}
-	}
 	for _, addr := range forms {
-		wantName("larry", "--bind", own, "--join", addr)
+		first := h.open(24, "--bind", own, "--join", addr)
+		first.expectPrompt("larry")
+		first.send("quit\r")
+		first.expectExit(0)
 	}
 	h.open(24, "--bind", own, "--join", own).expectPrompt("larry")
 	for _, addr := range forms {
-		wantName("gary", "--discover", "none", "--join", addr)
+		if out := h.run("--discover", "none", "--join", addr, "-c", "members"); !strings.Contains(out, "larry") {
+			t.Errorf("listing the members with --join %s: got %q, want larry among them", addr, out)
+		}
 	}
 }
 

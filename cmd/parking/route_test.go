@@ -12,10 +12,9 @@ import (
 
 // Kinds of entrance (ways to give a node commands; see entrance_test.go). They index the outcomes in routes.
 const (
-	terminalPrompt = iota
-	oneNode        // scripts and sessions, where a "gary>" prefix doesn't switch nodes
-	clusterPage    // pages for a whole cluster: the demo's and the in-browser simulation
-	nodePage       // the live page that a single node serves
+	terminal    = iota // prompts, scripts and sessions
+	clusterPage        // pages for a whole cluster: the demo's and the in-browser simulation
+	nodePage           // the live page that a single node serves
 )
 
 var entrances = []struct {
@@ -25,14 +24,14 @@ var entrances = []struct {
 	quit     string // the outcome.fate to expect when larry is told to quit
 	restarts bool   // whether "restart" can start a node from this entrance
 }{
-	{"own prompt", terminalPrompt, openOwnPrompt, "-larry", false},
-	{"attach", terminalPrompt, openAttach, "", false},
-	{"stay", terminalPrompt, openStay, "-larry -gary", true},
-	{"-c", oneNode, openScript("-c"), "", false},
-	{"-f", oneNode, openScript("-f"), "", false},
-	{"stdin", oneNode, openScript(""), "", false},
-	{"source", oneNode, openSource, "", false},
-	{"session", oneNode, openSession, "-larry", false},
+	{"own prompt", terminal, openOwnPrompt, "-larry", false},
+	{"attach", terminal, openAttach, "", false},
+	{"stay", terminal, openStay, "-larry -gary", true},
+	{"-c", terminal, openScript("-c"), "", false},
+	{"-f", terminal, openScript("-f"), "", false},
+	{"stdin", terminal, openScript(""), "", false},
+	{"source", terminal, openSource, "", false},
+	{"session", terminal, openSession, "-larry", false},
 	{"larry's page", nodePage, openPageOf("larry"), "", false},
 	{"gary's page", nodePage, openPageOf("gary"), "", false},
 	{"demo's page", clusterPage, openDemoPage, "-larry", true},
@@ -45,21 +44,18 @@ type outcome struct{ seen, fate string }
 
 const asEntrance = "?" // a placeholder fate, replaced by each entrance's quit field
 
-func everywhere(o outcome) [4]outcome { return [4]outcome{o, o, o, o} }
+func everywhere(o outcome) [3]outcome { return [3]outcome{o, o, o} }
 
 var (
 	readByLarry = outcome{"crdt on larry", ""}
 	readByGary  = outcome{"crdt on gary", ""}
-	readAnyway  = outcome{"another node; the command runs on larry.*crdt on larry", ""}
 	larryDies   = outcome{"larry dies", "-larry"}
 	garyDies    = outcome{"gary dies", "-gary"}
-	spared      = outcome{"leave it out to end larry", ""}
-	noSuchNode  = outcome{"moe does not run|no node named moe|unknown node moe", ""}
-	deadNode    = outcome{"harry does not run|harry is down", ""}
+	noSuchNode  = outcome{"moe does not run|moe is not running|no node named moe|unknown node moe", ""}
+	deadNode    = outcome{"harry does not run|harry is not running|harry is down", ""}
 	noAnswer    = outcome{"harry does not answer", ""}
 	noQuit      = outcome{`"quit" works only at gary's own prompt`, ""}
 	noTerminal  = outcome{"works only at a prompt", ""}
-	wrapped     = outcome{spared.seen + "|" + noTerminal.seen, ""}
 	startsAgain = "starts again|starts it|starts the node"
 )
 
@@ -67,41 +63,41 @@ var (
 // containing "quit".
 var routes = []struct {
 	line     string
-	outcomes [4]outcome
+	outcomes [3]outcome
 }{
 	{"read", everywhere(readByLarry)},
 	{"larry> read", everywhere(readByLarry)},
-	{"gary> read", [4]outcome{readByGary, readAnyway, readByGary, readByGary}},
-	{"moe> read", [4]outcome{noSuchNode, readAnyway, noSuchNode, noSuchNode}},
-	{"harry> read", [4]outcome{deadNode, readAnyway, deadNode, noAnswer}},
-	{"larry> gary> read", [4]outcome{readByGary, readAnyway, readByGary, readByGary}},
+	{"gary> read", everywhere(readByGary)},
+	{"moe> read", everywhere(noSuchNode)},
+	{"harry> read", [3]outcome{deadNode, deadNode, noAnswer}},
+	{"larry> gary> read", everywhere(readByGary)},
 	{"gary> larry> read", everywhere(readByLarry)},
 
-	{"moe> kill-node", [4]outcome{noSuchNode, spared, noSuchNode, noSuchNode}},
-	{"harry> kill-node", [4]outcome{deadNode, spared, deadNode, noAnswer}},
-	{"gary> kill-node", [4]outcome{garyDies, spared, garyDies, garyDies}},
-	{`gary> kill-node ""`, [4]outcome{garyDies, spared, garyDies, garyDies}},
-	{"larry> gary> kill-node", [4]outcome{garyDies, spared, garyDies, garyDies}},
-	{"gary> watch 50ms kill-node", [4]outcome{garyDies, wrapped, noTerminal, noTerminal}},
-	{"watch 50ms gary> kill-node", [4]outcome{garyDies, wrapped, noTerminal, noTerminal}},
+	{"moe> kill-node", everywhere(noSuchNode)},
+	{"harry> kill-node", [3]outcome{deadNode, deadNode, noAnswer}},
+	{"gary> kill-node", everywhere(garyDies)},
+	{`gary> kill-node ""`, everywhere(garyDies)},
+	{"larry> gary> kill-node", everywhere(garyDies)},
+	{"gary> watch 50ms kill-node", [3]outcome{garyDies, noTerminal, noTerminal}},
+	{"watch 50ms gary> kill-node", [3]outcome{garyDies, noTerminal, noTerminal}},
 	{"gary> kill-node larry", everywhere(outcome{"", "-larry"})},
 	{"larry> kill-node", everywhere(larryDies)},
 
 	{"quit gary", everywhere(outcome{`"quit" takes none`, ""})},
-	{"moe> quit", [4]outcome{noSuchNode, spared, noSuchNode, noSuchNode}},
-	{"harry> quit", [4]outcome{{deadNode.seen + "|works only at harry's", ""}, spared, deadNode, noAnswer}},
-	{"gary> watch quit", [4]outcome{noQuit, wrapped, noTerminal, noTerminal}},
-	{"gary> source FILE", [4]outcome{noQuit, wrapped, noTerminal, noTerminal}},
-	{"gary> quit", [4]outcome{noQuit, spared, {"gary has left", "-gary"}, noTerminal}},
+	{"moe> quit", everywhere(noSuchNode)},
+	{"harry> quit", [3]outcome{{deadNode.seen + "|works only at harry's", ""}, deadNode, noAnswer}},
+	{"gary> watch quit", [3]outcome{noQuit, noTerminal, noTerminal}},
+	{"gary> source FILE", [3]outcome{noQuit, noTerminal, noTerminal}},
+	{"gary> quit", [3]outcome{noQuit, {"gary has left", "-gary"}, noTerminal}},
 	{"larry> quit", everywhere(outcome{"", asEntrance})},
 
-	{"moe> restart gary", [4]outcome{noSuchNode, {startsAgain, ""}, noSuchNode, noSuchNode}},
+	{"moe> restart gary", everywhere(noSuchNode)},
 	{"larry> restart gary", everywhere(outcome{startsAgain, "+gary"})},
 	{"gary> restart harry", everywhere(outcome{startsAgain, "+harry"})},
 
 	{"larry>", everywhere(outcome{})},
-	{"moe>", [4]outcome{noSuchNode, {}, noSuchNode, noSuchNode}},
-	{"gary>", [4]outcome{{"this prompt is on gary now", ""}}},
+	{"moe>", everywhere(noSuchNode)},
+	{"gary>", [3]outcome{{"this prompt is on gary now", ""}}},
 }
 
 // Whether a line comes from a prompt, a script or a web page, it must run on the node that the manual specifies, and

@@ -33,7 +33,7 @@ func TestStoryWarnsOfTiming(t *testing.T) {
 	h.run("attach", "larry", "-c", "link larry<>gary delay 1m", "-c", "track_entry ONE 1")
 	h.run("attach", "gary", "-c", "track_entry ONE 2", "-c", "heal", "-c", "await converged")
 	warning := save()
-	m := regexp.MustCompile(`^warning: timing can affect 1 outcome, .* starting at line (\d+)\n$`).FindStringSubmatch(warning)
+	m := regexp.MustCompile(`^note: kept the old file as .*mine\.park\.bak .*\nwarning: timing can affect 1 outcome, .* starting at line (\d+)\n$`).FindStringSubmatch(warning)
 	text, err := os.ReadFile(path)
 	if m == nil || err != nil {
 		t.Fatalf("the warning is %q; %v\n%s", warning, err, text)

@@ -8,6 +8,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/join"
 )
 
 // startClass starts larry, gary and harry with disks, as if on separate machines, and rebalances the gates. Both gary
@@ -79,4 +80,33 @@ func TestFirstNodeKeepsOrphanedGates(t *testing.T) {
 			t.Errorf("larry runs %v after %d more changes", larry.RunsHere(), larry.Replica.OwnChanges()-changes)
 		}
 	})
+}
+
+// A first node that restarts empty must wait for its old members, but no longer than they need, and not forever.
+func TestRestartedFirstNodeAwaitsRedial(t *testing.T) {
+	for name, c := range map[string]struct {
+		stop         func(*lab)
+		wantVehicles int
+		within       time.Duration
+	}{
+		"quit":          {func(l *lab) { l.leave("larry") }, 1, 3 * time.Second},
+		"killed":        {func(l *lab) { l.crash("larry") }, 1, 2 * time.Second},
+		"all have quit": {func(l *lab) { l.leave("gary"); l.leave("harry"); l.leave("larry") }, 0, 5100 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onLaptops(t, func(*node.Config) {}, func(t *testing.T, l *lab, _, _, _ *testNode) {
+				c.stop(l)
+				time.Sleep(700 * time.Millisecond)
+				l.beforeRun = func(n *testNode) { join.ExpectRedial(n.Joiner) }
+				began := time.Now()
+
+				larry := l.atLaptop(0, "larry", 0)
+
+				wantVehicles(t, larry, c.wantVehicles)
+				if took := time.Since(began); took > c.within {
+					t.Errorf("restarting larry: took %v, want at most %v", took, c.within)
+				}
+			})
+		})
+	}
 }

@@ -201,9 +201,32 @@ func TestLeaveAfterPartialHeal(t *testing.T) {
 	}
 }
 
-// If a leaving node's streams are blocked, it can't hand over its changes, but the others still hear over UDP that it
-// left. The verdict would assume that it had recorded nothing, so the node must gossip its earliest changes (here, its
-// only vehicle).
+// If an outage ends just after a node's hand-over has failed, a goodbye would get through, and the verdict would assume that the
+// node had recorded nothing.
+func TestOutageDuringLeaveHidesNoLoss(t *testing.T) {
+	for delay := 150 * time.Millisecond; delay < time.Second; delay += 200 * time.Millisecond {
+		t.Run(fmt.Sprint(delay), func(t *testing.T) {
+			onLaptops(t, func(*node.Config) {}, func(t *testing.T, l *lab, larry, gary, harry *testNode) {
+				l.cut([]string{"harry"}, []string{"larry", "gary"})
+				mustEnter(t, harry, "LOST")
+				harry.stop()
+				l.eventually(10*time.Second, "the failed hand-over", func() bool { return harry.countNotices(unconfirmed) > 0 })
+				time.Sleep(delay)
+				l.net.Heal(harry.host, larry.host)
+				l.net.Heal(harry.host, gary.host)
+				l.leave("harry")
+				time.Sleep(time.Minute)
+
+				if r := l.verdict(larry); r.Outcome == verdict.Kept && !larry.has("LOST") {
+					t.Errorf("harry's vehicle reached nobody: got the verdict %s (%s), want inconclusive", r.Outcome, r.Checks[1].Text)
+				}
+			})
+		})
+	}
+}
+
+// If a leaving node's streams are blocked, it can't hand over its changes. It must still gossip the earliest ones (here, its
+// only vehicle), and the verdict must allow for more.
 func TestFailedHandOverHidesNoLoss(t *testing.T) {
 	network := &withoutStreams{}
 	change := func(c *node.Config) {

@@ -60,7 +60,8 @@ func (s *sim) chooseName(x *slot) {
 		n.Join = addrs(firstPort, 1)
 	}
 	known := s.knownNames()
-	name, err := n.ChooseName(s.t.Context())
+	choice, err := n.Choose(s.t.Context())
+	name := choice.Name
 	s.logf("the computer of %s chooses %q: %v", x.name, name, err)
 	if name != x.name {
 		s.reserved.Store(name, true)

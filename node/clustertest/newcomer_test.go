@@ -23,11 +23,11 @@ func (l *lab) nameAt(number int, change ...func(*join.Newcomer)) string {
 	for _, c := range change {
 		c(&n)
 	}
-	name, err := n.ChooseName(l.t.Context())
+	choice, err := n.Choose(l.t.Context())
 	if err != nil {
 		l.t.Error(err)
 	}
-	return name
+	return choice.Name
 }
 
 func (l *lab) wantName(number int, want string, change ...func(*join.Newcomer)) {
@@ -163,12 +163,12 @@ func TestNewcomerHoldsPortBriefly(t *testing.T) {
 			opened = time.Now()
 			return l.net.Host(simcluster.IP, firstPort+3)
 		}
-		if _, err := n.ChooseName(t.Context()); err != nil || !opened.IsZero() {
+		if _, err := n.Choose(t.Context()); err != nil || !opened.IsZero() {
 			t.Errorf("with an answer, the newcomer listens at %v: %v", opened, err)
 		}
 		l.vanish(l.get("larry"))
 		n.Dialer = l.newcomer(firstPort + 3).Dialer
-		if _, err := n.ChooseName(t.Context()); err == nil || time.Since(opened) > time.Second/2 {
+		if _, err := n.Choose(t.Context()); err == nil || time.Since(opened) > time.Second/2 {
 			t.Errorf("without an answer, the newcomer listens for %v: %v", time.Since(opened), err)
 		}
 	})

@@ -14,7 +14,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parking/node"
 	"parking/node/core/lifecycle"
 	"parking/node/lab/simnet"
 	"parking/node/member"
@@ -25,7 +24,6 @@ type movingHost struct {
 	*addressMonitor
 	moved   atomic.Bool // the host is on another network, without the node's address
 	offline atomic.Bool // the host has no network at all
-	hasDisk bool
 	log     bytes.Buffer
 	notices []string
 	stop    context.CancelFunc
@@ -51,9 +49,8 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 			}
 			return netip.MustParseAddr("10.9.9.9")
 		},
-		life:      lifecycle.New("larry"),
-		needsSave: func() bool { return !q.hasDisk },
-		notice:    func(format string, args ...any) { q.notices = append(q.notices, fmt.Sprintf(format, args...)) },
+		life:   lifecycle.New("larry"),
+		notice: func(format string, args ...any) { q.notices = append(q.notices, fmt.Sprintf(format, args...)) },
 	}
 	q.life.Enter(lifecycle.Ready, "")
 	var ctx context.Context
@@ -127,8 +124,8 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 		newAddr func(*movingHost) netip.Addr
 		flags   string
 	}{
-		{"any address", getsOtherAddress, advice + ", and"},
-		{"a given address", func(q *movingHost) netip.Addr { return q.ip }, advice + " --bind 10.9.9.9, and"},
+		{"any address", getsOtherAddress, advice},
+		{"a given address", func(q *movingHost) netip.Addr { return q.ip }, advice + " --bind 10.9.9.9"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -167,46 +164,6 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// A node that loses its address advises the user to restart it. The "load" command can resurrect vehicles that have
-// left, so the advice must include it only if restarting could lose vehicles, and then with a caveat.
-func TestAdviceAfterLostAddress(t *testing.T) {
-	for _, hasDisk := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			q := newMovingHost(t, false, getsOtherAddress)
-			q.hasDisk = hasDisk
-			q.moved.Store(true)
-			time.Sleep(time.Minute)
-			q.stop()
-			<-q.ended
-			advice := strings.Join(q.notices, "\n")
-			if strings.Contains(advice, "load") == hasDisk || strings.Contains(advice, "only if it lacks vehicles") == hasDisk {
-				t.Errorf("with a disk: %v; the advice is %q", hasDisk, advice)
-			}
-		})
-	}
-}
-
-func TestMajorityElsewhere(t *testing.T) {
-	at := func(name, ip string, status member.Status, reason string) node.Member {
-		return node.Member{Member: member.Member{Name: name, Addr: ip + ":7946", Status: status}, Reason: reason}
-	}
-	self, gary := at("larry", "10.1.2.3", member.Alive, ""), at("gary", "10.1.2.4", member.Failed, "")
-	for what, c := range map[string]struct {
-		third node.Member
-		want  bool
-	}{
-		"silent on another computer": {at("harry", "10.1.2.5", member.Failed, ""), true},
-		"on this computer":           {at("harry", "10.1.2.3", member.Failed, ""), false},
-		"dead":                       {at("harry", "10.1.2.5", member.Failed, "connection refused"), false},
-		"no voter":                   {at("moe", "10.1.2.5", member.Failed, ""), false},
-	} {
-		members := []node.Member{self, gary, c.third}
-		if got := isMajorityElsewhere([]string{"gary", "harry", "larry"}, members, netip.MustParseAddr("10.1.2.3")); got != c.want {
-			t.Errorf("the third node is %s: got %v", what, got)
-		}
 	}
 }
 

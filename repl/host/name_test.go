@@ -18,20 +18,15 @@ import (
 	"parking/repl/settings"
 )
 
-// Stored lots that a node may find in --data. A foreign lot belongs to another cluster. A fallback lot is one that a
-// node created after skipping another stored lot.
+// Stored lots that a node may find in --data. A foreign lot belongs to another cluster.
 var (
-	larrysLot      = storedLot{name: "larry", cluster: "ours"}
-	garysLot       = storedLot{name: "gary", cluster: "ours"}
-	larrysForeign  = storedLot{name: "larry", cluster: "theirs"}
-	garysForeign   = storedLot{name: "gary", cluster: "theirs"}
-	harrysForeign  = storedLot{name: "harry", cluster: "theirs"}
-	harrysFallback = storedLot{name: "harry", cluster: "ours", isFallback: true}
+	larrysLot     = storedLot{name: "larry", cluster: "ours"}
+	garysLot      = storedLot{name: "gary", cluster: "ours"}
+	larrysForeign = storedLot{name: "larry", cluster: "theirs"}
 )
 
-// RunUnderFreeName must try the next name if one is taken or its stored lot can't be opened. After skipping a damaged
-// lot it may join a cluster, but must not start an empty lot. A script must fail if the lot stored under the default
-// name belongs to another cluster.
+// RunUnderFreeName must try the next name if one is taken or its stored lot can't be opened. After skipping a lot, it
+// must not start an empty one.
 func TestFreeNameRetries(t *testing.T) {
 	errOther := errors.New("something else")
 	errLot := refusedLotError{errors.New("bad lot")}
@@ -40,7 +35,7 @@ func TestFreeNameRetries(t *testing.T) {
 		lots    []storedLot
 		flags   []string
 		results []error  // each attempt's result, in order; any further attempt succeeds
-		want    []string // the names tried and notes printed, in order; * means HasSkippedLot was set
+		want    []string // the names tried and notes printed, in order
 		wantErr error
 	}{
 		"the name is free": {
@@ -62,13 +57,14 @@ func TestFreeNameRetries(t *testing.T) {
 		"a damaged lot is skipped for another stored lot": {
 			lots:    []storedLot{larrysLot, garysLot},
 			results: []error{errLot},
-			want:    []string{"larry", "note: skipping the name larry: bad lot", "gary*"},
+			want:    []string{"larry", "note: skipping the name larry: bad lot", "gary"},
 		},
-		"a damaged lot is skipped for a cluster to join": {
+		"a damaged lot is not replaced while the --join nodes are down": {
 			lots:    []storedLot{garysLot},
 			flags:   []string{"--join", reservedAt(t, "127.0.0.1"), "--join", reservedAt(t, "127.0.0.1")},
 			results: []error{errLot},
-			want:    []string{"gary", "note: skipping the name gary: bad lot", "larry*"},
+			want:    []string{"gary"},
+			wantErr: errLot,
 		},
 		"a damaged lot is not replaced by an empty one": {
 			lots:    []storedLot{garysLot},
@@ -76,27 +72,17 @@ func TestFreeNameRetries(t *testing.T) {
 			want:    []string{"gary"},
 			wantErr: errLot,
 		},
-		"a damaged lot is not replaced after a foreign one is skipped": {
-			lots:    []storedLot{garysLot, harrysForeign},
-			results: []error{errLot, errSecondLot},
-			want:    []string{"gary", "note: skipping the name gary: bad lot", "harry*"},
-			wantErr: errSecondLot,
-		},
-		"a foreign lot is skipped for an empty one, with a single note": {
-			lots:    []storedLot{garysForeign},
-			results: []error{errLot, discover.ErrNameTaken},
-			want:    []string{"gary", "note: skipping the name gary: bad lot", "larry*", "harry*"},
-		},
-		"a script does not replace a foreign lot with the default name": {
+		"nor is a foreign one": {
 			lots:    []storedLot{larrysForeign},
-			flags:   []string{"-c", "read"},
 			results: []error{errLot},
 			want:    []string{"larry"},
 			wantErr: errLot,
 		},
-		"reopening a fallback counts as a skip": {
-			lots: []storedLot{harrysFallback},
-			want: []string{"harry*"},
+		"the error is about the last lot": {
+			lots:    []storedLot{larrysForeign, garysLot},
+			results: []error{errLot, errSecondLot},
+			want:    []string{"larry", "note: skipping the name larry: bad lot", "gary"},
+			wantErr: errSecondLot,
 		},
 	}
 	for name, test := range tests {
@@ -106,11 +92,7 @@ func TestFreeNameRetries(t *testing.T) {
 			record := func(text string) { got = append(got, text) }
 			results := test.results
 			err := RunUnderFreeName(t.Context(), s, record, func(func(string)) error {
-				attempt := s.Name
-				if s.HasSkippedLot {
-					attempt += "*"
-				}
-				record(attempt)
+				record(s.Name)
 				if len(results) == 0 {
 					return nil
 				}
@@ -196,10 +178,7 @@ func TestFreeNameStopsWhenCancelled(t *testing.T) {
 	}
 }
 
-type storedLot struct {
-	name, cluster string
-	isFallback    bool
-}
+type storedLot struct{ name, cluster string }
 
 // create writes just enough of a data directory for disk.Lots to list it.
 func (l storedLot) create(t *testing.T, parent string) {
@@ -208,14 +187,9 @@ func (l storedLot) create(t *testing.T, parent string) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	files := map[string]string{"format": fmt.Sprintf("parking data 1\ncluster %s\nnode %s\nledger crdt\n", l.cluster, l.name)}
-	if l.isFallback {
-		files[fallbackFile] = ""
-	}
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	format := fmt.Sprintf("parking data 1\ncluster %s\nnode %s\nledger crdt\n", l.cluster, l.name)
+	if err := os.WriteFile(filepath.Join(dir, "format"), []byte(format), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -237,6 +211,11 @@ func unnamedSettings(t *testing.T, lots []storedLot, args ...string) *settings.S
 	flags.Visit(func(f *pflag.Flag) { s.Sources[f.Name] = "flag --" + f.Name })
 	if err := s.Check(); err != nil {
 		t.Fatal(err)
+	}
+	if s.Scripted() {
+		hasCommand := make(chan struct{})
+		close(hasCommand)
+		s.FirstCommand = hasCommand
 	}
 	return s
 }

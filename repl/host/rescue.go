@@ -15,7 +15,6 @@ import (
 	"parking/node/core"
 	"parking/node/core/lifecycle"
 	"parking/repl"
-	"parking/repl/internal/lotfile"
 	"parking/repl/settings"
 )
 
@@ -67,11 +66,9 @@ func (h *Node) writeRescue() (path string, err error) {
 	defer os.Remove(f.Name())
 	settings.InheritOwner(f.Name())
 
-	r := h.Read()
-	head := lotfile.Lot{Ledger: r.Ledger, Spaces: r.Spaces.Total, Gates: h.Gates()} // no time or version, which differ by node
 	hash := sha256.New()
 	w := bufio.NewWriterSize(io.MultiWriter(f, hash), 64<<10)
-	if err := cmp.Or(head.Write(w, r.Vehicles(""), lotfile.MaxSize), w.Flush(), f.Sync(), f.Close()); err != nil {
+	if err := cmp.Or(repl.WriteLot(w, h.Node), w.Flush(), f.Sync(), f.Close()); err != nil {
 		return "", err
 	}
 	path = filepath.Join(dir, fmt.Sprintf("%s-%.6x.json", h.Cluster(), hash.Sum(nil)))

@@ -21,7 +21,7 @@ func (h *Node) CheckLot(ctx context.Context) error {
 		return nil
 	}
 	if why := h.directory.explainUnjoined(); why != "" {
-		return fmt.Errorf("this script would have an empty lot of its own: %s; if that is what you want, pass --discover none", why)
+		return fmt.Errorf("this script has found no lot to join: %s; to start a separate lot, pass --discover none", why)
 	}
 	return nil
 }
@@ -44,9 +44,12 @@ func (d *directory) explainUnjoined() string {
 	if len(unjoined) == 0 {
 		return explainHidden(d.env, discover.ID{})
 	}
-	if i := slices.IndexFunc(unjoined, func(e discover.LiveNode) bool { return isSameCluster(e.ID, d.ownID) }); i >= 0 {
-		return unjoined[i].Name + " runs on this host, but is paused or cut off; resume it, heal the partition or check the firewall"
+	// The user most likely meant the node that differs least.
+	isInCluster := func(e discover.LiveNode) bool { return e.Cluster == d.ownID.Cluster }
+	if peers := filter(unjoined, func(e discover.LiveNode) bool { return isSameCluster(e.ID, d.ownID) }); len(peers) > 0 {
+		return peers[0].Name + " runs on this host, but is paused or cut off; resume it, heal the partition or check the firewall"
 	}
-	difference, flags := compareIDs(d.ownID, unjoined[0].ID)
-	return fmt.Sprintf("%s runs on this host %s; to join it, pass %s", unjoined[0].Name, difference, flags)
+	stranger := append(filter(unjoined, isInCluster), unjoined...)[0]
+	difference, flags := compareIDs(d.ownID, stranger.ID)
+	return fmt.Sprintf("%s runs on this host %s; to join it, pass %s", stranger.Name, difference, flags)
 }

@@ -170,6 +170,11 @@ func TestMachines(t *testing.T) {
 		testClassroom(t, larrys, garys)
 	})
 
+	t.Run("restart", func(t *testing.T) {
+		larrys.t, garys.t = t, t
+		testFirstNodeRestarts(t, larrys, garys)
+	})
+
 	t.Run("names", func(t *testing.T) {
 		larrys.t, garys.t = t, t
 		silent, answers := garys.startNameServer("127.0.0.2"), garys.startNameServer("127.0.0.3")
@@ -185,6 +190,27 @@ func TestMachines(t *testing.T) {
 			t.Error("no node has asked the silent name server")
 		}
 	})
+}
+
+// While the first node is down, a script must leave it the well-known port. After its restart, it must not answer before the
+// other machine has dialled it.
+func testFirstNodeRestarts(t *testing.T, first, second *machine) {
+	wellKnown := first.net.ip(first.name) + ":7946"
+	stop, _ := first.serve("larry", "--bind", "0.0.0.0")
+	second.serve("gary", "--join", wellKnown)
+	first.mustRun("attach", "larry", "-c", "await members 2", "-c", "track_entry ONE 1", "-c", "await converged")
+	stop()
+
+	status := first.mustRun("--join", second.net.ip(second.name)+":7946", "-c", "status")
+	if strings.Contains(status, wellKnown) {
+		t.Errorf("running a script while larry is down: got the address %s, want another port", wellKnown)
+	}
+
+	for range 3 { // gary dials every two seconds, so one start could be lucky
+		if spaces := first.mustRun("--sname", "larry", "--bind", "0.0.0.0", "-c", "spaces"); !strings.Contains(spaces, "1 taken") {
+			t.Errorf("restarting larry without --join: got %q, want 1 taken", spaces)
+		}
+	}
 }
 
 // testClassroom follows "A classroom" in docs/clusters.md. That section shows two commands: the teacher's, and the join
@@ -209,12 +235,12 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 		t.Error("no student has joined at port 7946, for which the page opens the firewalls")
 	}
 	// After a node leaves, its name must stay reserved for its machine. Here the student's machine gets "moe" back,
-	// although the teacher starts a node in between.
+	// although the teacher starts a node in between. Only a script that names its port picks a name as a prompt does.
 	for _, start := range []struct {
 		at   *machine
 		name string
 	}{{student, "moe"}, {teacher, "curly"}, {student, "moe"}} {
-		if !strings.Contains(start.at.mustRun(append(strings.Fields(join), "-c", "spaces")...), "using the name "+start.name) {
+		if !strings.Contains(start.at.mustRun(append(strings.Fields(join), "--bind", ":7950", "-c", "spaces")...), "using the name "+start.name) {
 			t.Errorf("the node is not called %s", start.name)
 		}
 	}

@@ -26,8 +26,8 @@ import (
 	"parking/repl/lab/process"
 )
 
-// lastRelease is the commit of 0.7.0.
-const lastRelease = "cb9c2a26"
+// lastRelease is the commit of 0.8.0.
+const lastRelease = "72bb586a"
 
 // A rolling upgrade from the last release must not lose a confirmed entry or a fault injected with --keep. Three nodes
 // are upgraded one at a time under load, keeping their data directories. While the versions are mixed, the cluster must

@@ -9,15 +9,15 @@ import (
 )
 
 // A member that left may restart at the same address after Serf has forgotten it, without knowing any peers. The other
-// members must therefore keep redialling that address for redialWindow, and reconnect only if the name and ledger match.
+// members must therefore keep redialling that address for RedialWindow, and reconnect only if the name and ledger match.
 func TestRecall(t *testing.T) {
 	for what, c := range map[string]struct {
 		name, kind   string
 		after        time.Duration
 		sees, notice string
 	}{
-		"the same name":  {"larry", "crdt", redialWindow - time.Minute, "gary.2 alive, larry.1 alive", ""},
-		"too late":       {"larry", "crdt", redialWindow + time.Minute, "gary.2 alive", ""},
+		"the same name":  {"larry", "crdt", RedialWindow - time.Minute, "gary.2 alive, larry.1 alive", ""},
+		"too late":       {"larry", "crdt", RedialWindow + time.Minute, "gary.2 alive", ""},
 		"another name":   {"moe", "crdt", time.Minute, "gary.2 alive", ""},
 		"another ledger": {"larry", "raft", time.Minute, "gary.2 alive", "larry runs again at " + addr(1) + ", but refuses to join"},
 	} {

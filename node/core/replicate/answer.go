@@ -192,6 +192,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		return true
 	}
 	if hasTimedOut {
+		r.gossipFirstChanges()
 		r.bus.Notice("%s leaves, but no other node has confirmed its latest changes; without --data, they may be lost", r.cfg.Self)
 	}
 	return false
