@@ -30,7 +30,7 @@ func TestNodeAfterLogout(t *testing.T) {
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("attach has created the runtime directory")
 	}
-	h.expectFailure("no lot to join: a node called larry is running, but its files are missing", "-c", "spaces")
+	h.expectFailure("this script has found no lot to join: a node called larry is running, but its files are missing", "-c", "spaces")
 	for cluster, name := range map[string]string{"parking": "gary", "other": "larry"} {
 		nameless := h.open(24, "--cluster", cluster, "--discover", "none", "-c", "spaces")
 		nameless.expect("using the name " + name)
