@@ -32,6 +32,24 @@ func TestScriptAtItsJoinAddressLeavesNeighboursAlone(t *testing.T) {
 	})
 }
 
+// A script may have taken the port of its own --join node, and be about to find out. Another must not mistake it for that node.
+func TestScriptsAtOneJoinAddressBothFail(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, func() bool { return true }) }
+		l.configure = func(c *node.Config) {
+			c.Directory = nil
+			c.Join = addrs(firstPort, 1)
+		}
+		scripts := []*testNode{l.launchAt(firstPort, "larry"), l.launchAt(firstPort+1, "gary")}
+
+		for _, script := range scripts {
+			if _, ok := errors.AsType[*join.UnreachableError](l.awaitRefusal(script)); !ok {
+				t.Errorf("starting %s: got %v, want an UnreachableError", script.Name(), script.Err())
+			}
+		}
+	})
+}
+
 func TestGuestAvoidsStoppedMember(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(n *join.Newcomer, gary lot.Host)

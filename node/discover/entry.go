@@ -30,16 +30,17 @@ type ID struct {
 // A LiveNode is the entry that a running node publishes in the runtime directory.
 type LiveNode struct {
 	ID
-	Addr        string    `json:"addr"` // HOST:PORT that peers dial
-	Socket      string    `json:"-"`    // path of the Unix socket that terminals attach to
-	PID         int       `json:"pid"`
-	Incarnation uint64    `json:"incarnation,string"` // chosen at random on each start
-	Started     time.Time `json:"started"`
-	Ledger      string    `json:"ledger,omitempty"`    // empty before version 0.5.0
-	Retired     []string  `json:"retired,omitempty"`   // fingerprints of the most recently retired cookies
-	Second      string    `json:"second,omitempty"`    // fingerprint of the other cookie accepted during a rotation
-	IsApart     bool      `json:"apart,omitempty"`     // the node doesn't join others in this directory automatically
-	IsTransient bool      `json:"transient,omitempty"` // the node won't be back, so it leaves no port file
+	Addr         string    `json:"addr"` // HOST:PORT that peers dial
+	Socket       string    `json:"-"`    // path of the Unix socket that terminals attach to
+	PID          int       `json:"pid"`
+	Incarnation  uint64    `json:"incarnation,string"` // chosen at random on each start
+	Started      time.Time `json:"started"`
+	Ledger       string    `json:"ledger,omitempty"`        // empty before version 0.5.0
+	Retired      []string  `json:"retired,omitempty"`       // fingerprints of the most recently retired cookies
+	Second       string    `json:"second,omitempty"`        // fingerprint of the other cookie accepted during a rotation
+	IsApart      bool      `json:"apart,omitempty"`         // the node doesn't join others in this directory automatically
+	IsTransient  bool      `json:"transient,omitempty"`     // the node won't be back, so it leaves no port file
+	NeedsCompany bool      `json:"needs_company,omitempty"` // the node is a script that expects to get its lot from the others
 }
 
 const (

@@ -52,6 +52,7 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 	reservation.Describe(func(e *discover.LiveNode) {
 		e.Ledger = s.Ledger
 		e.IsApart = !s.JoinLocal
+		e.NeedsCompany = needsCompany(s)
 		e.IsTransient = s.IsGuest() && s.Data == ""
 	})
 	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is world-writable, but private to its pod

@@ -55,6 +55,7 @@ type Node struct {
 	data        *disk.Dir      // nil without --data
 	hadData     bool           // the data directory existed before this start
 	isDataNew   bool           // it had no journal
+	hasCompany  bool           // see CheckLot
 	Address     *addressMonitor
 	page        *PageServer // nil without a live page
 	pages       *pageKeeper

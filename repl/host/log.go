@@ -128,11 +128,13 @@ func (b *logBuffer) droppedLinesReport() []byte {
 	return line.Bytes()
 }
 
-// Close flushes the buffer, waiting at most 200 ms.
+// Close flushes the buffer, waiting at most 200 ms. It may be called again.
 func (b *logBuffer) Close() {
 	b.mu.Lock()
+	if !b.closed {
+		close(b.lines)
+	}
 	b.closed = true
-	close(b.lines)
 	b.mu.Unlock()
 	select {
 	case <-b.done:

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"parking/node"
 	"parking/node/core/join"
 	"parking/node/discover"
+	"parking/node/member"
 	"parking/repl/settings"
 )
 
@@ -14,13 +16,16 @@ import (
 // reads a script's notes, so it has to fail instead. Call CheckLot once the node is ready.
 func (h *Node) CheckLot(ctx context.Context) error {
 	s := h.settings
+	if s.IsScript() && !h.hasCompany { // remember it, because those nodes may fail before a pipe's first command
+		h.hasCompany = slices.ContainsFunc(h.Members(), h.directory.isCompany)
+	}
 	switch {
 	case s.HasCommand() && len(s.Join) > 0:
 		return join.AwaitPeer(ctx, h.Joiner)
-	case !needsCompany(s) || join.HasCompany(h.Joiner):
+	case !needsCompany(s) || h.hasCompany:
 		return nil
 	}
-	if why := h.directory.explainUnjoined(); why != "" {
+	if why := h.directory.explainUnjoined(h.Members()); why != "" {
 		return fmt.Errorf("this script has found no lot to join: %s; to start a separate lot, pass --discover none", why)
 	}
 	return nil
@@ -31,15 +36,32 @@ func needsCompany(s *settings.Settings) bool {
 	return s.HasCommand() && s.JoinLocal && len(s.Join) == 0 && s.Data == ""
 }
 
+// isCompany reports whether m is a local node that this one has joined, and not just another script in search of a lot. Two of
+// those could otherwise vouch for each other.
+func (d *directory) isCompany(m node.Member) bool {
+	if m.Self || m.Status == member.Failed {
+		return false
+	}
+	running, _ := discover.List(d.path)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(append(running, d.seenAtStart...), func(e discover.LiveNode) bool {
+		return e.Incarnation == m.Incarnation && !e.NeedsCompany
+	})
+}
+
 // explainUnjoined describes a local node that this one has failed to join, and what to do about it. It returns "" if there is
 // none. Nodes that started later don't count, because it is up to them to join.
-func (d *directory) explainUnjoined() string {
+func (d *directory) explainUnjoined(members []node.Member) string {
 	running, _ := discover.List(d.path) // Neighbours has reported the error
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	unjoined := filter(running, func(e discover.LiveNode) bool {
 		wasSeen := slices.ContainsFunc(d.seenAtStart, func(seen discover.LiveNode) bool { return seen.Incarnation == e.Incarnation })
-		return wasSeen && e.ID != d.ownID
+		isJoined := slices.ContainsFunc(members, func(m node.Member) bool {
+			return m.Incarnation == e.Incarnation && m.Status != member.Failed
+		})
+		return wasSeen && !isJoined
 	})
 	if len(unjoined) == 0 {
 		return explainHidden(d.env, discover.ID{})

@@ -120,6 +120,7 @@ type Joiner struct {
 	reconnect     chan struct{} // wakes reconnectFailed
 	strangers     peer.Strangers
 	requiresPeer  func() bool // see RequirePeer
+	hasPeer       atomic.Bool // Join is empty, or another node there has answered Start
 	expectsRedial bool        // see ExpectRedial
 	joinErr       error       // set by Start if no other node has answered at the addresses in Join
 
@@ -238,6 +239,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			failures = append(failures, err)
 		}
 	}
+	j.hasPeer.Store(hasAnswer || len(accepted) > 0)
 	if len(failures) > 0 {
 		j.Life.Enter(lifecycle.Isolated, nobodyAnswers) // until a join succeeds
 	}

@@ -19,6 +19,11 @@ import (
 // Call it before Start. If the requirement can arise later, also call [AwaitPeer].
 func RequirePeer(j *Joiner, isRequired func() bool) { j.requiresPeer = isRequired }
 
+// mayLackPeer reports whether Start may yet fail because of [RequirePeer].
+func (j *Joiner) mayLackPeer() bool {
+	return len(j.Join) > 0 && j.requiresPeer() && !j.hasPeer.Load() && !j.Life.IsReady()
+}
+
 // AwaitPeer returns an [*UnreachableError] unless another node has answered at an address in Join, or does so in the search's
 // next round. Call it once the node is ready.
 func AwaitPeer(ctx context.Context, j *Joiner) error {
@@ -39,9 +44,6 @@ func AwaitPeer(ctx context.Context, j *Joiner) error {
 	}
 	return nil
 }
-
-// HasCompany reports whether this node has joined a cluster, or been joined by a node that is still alive.
-func HasCompany(j *Joiner) bool { return j.joinState.hasJoined() || len(j.View.Others()) > 0 }
 
 // guestName is the name of a guest without a disk whose default name belongs to a stopped member. Such a guest leaves nothing
 // behind, so the next one can reuse the name, and scripts that run every minute don't fill the member list.

@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -26,6 +27,9 @@ type Server struct{ Joiner *Joiner }
 // that this node can't decide yet.
 func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	j := s.Joiner
+	if j.mayLackPeer() { // the caller may be a script too, whose --join address this one has taken
+		return nil, connect.NewError(connect.CodeUnavailable, errors.New("it is a script that is still looking for its own --join node"))
+	}
 	caller := callerOf(ctx)
 	addr := req.Msg.GetAddr()
 	digest := j.Replica.Digest()
