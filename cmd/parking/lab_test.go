@@ -101,6 +101,20 @@ func TestLabInTmux(t *testing.T) {
 	testkit.Await(t, "the tmux server ends with its last node", func() bool { _, err := h.tmux("has-session"); return err != nil })
 }
 
+// The last pane takes the whole lab with it, so it must stay open while it shows how to bring the lot back.
+func TestLabShowsLoadCommand(t *testing.T) {
+	h := newTmuxHost(t)
+	w := h.open(40, "lab", "larry")
+	h.awaitPane("lab.0", `^larry>`)
+	h.run("attach", "larry", "-c", "track_entry ONE 1")
+
+	w.send("quit\r")
+
+	h.awaitPane("lab.0", `(?s)type: load .*^Press Enter to close this pane\.$`)
+	w.send("\r")
+	w.expectExit(0)
+}
+
 // If "parking lab" or its tmux client is signalled, the terminal must return to the normal screen and the nodes must
 // keep running.
 func TestLabSurvivesItsTerminal(t *testing.T) {

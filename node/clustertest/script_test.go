@@ -141,3 +141,30 @@ func TestOnlyAStayingMemberTakesOver(t *testing.T) {
 		})
 	}
 }
+
+// Members that have died silently are still listed as alive, and their earlier acknowledgements prove nothing.
+func TestDeadMembersTakeNothingOver(t *testing.T) {
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		for _, name := range []string{"harry", "moe"} { // under Raft, a voter and a learner
+			t.Run(ledger+"/"+name, func(t *testing.T) {
+				onLaptops(t, func(c *node.Config) { c.Ledger = ledger }, func(t *testing.T, l *lab, _, _, _ *testNode) {
+					l.atLaptop(3, "moe", 0)
+					l.settled(10 * time.Second)
+					time.Sleep(time.Minute) // anti-entropy confirms every change
+					last := l.get(name)
+					for _, n := range l.living() {
+						if n != last {
+							l.vanish(n)
+						}
+					}
+
+					l.leave(name)
+
+					if core.HasHandedOver(last.Node.Node) {
+						t.Errorf("%s left just after the others had died: got a hand-over, want none", name)
+					}
+				})
+			})
+		}
+	}
+}

@@ -20,8 +20,8 @@ func (l *Ledger) PullChanges(ctx context.Context, node string) (behind bool, err
 	return false, l.PullFrom(ctx, node)
 }
 
-// maxSilence is how long HandOver must hear nothing from the leader to conclude that this node has been removed. It
-// exceeds the usual gap between the leader's messages. HandOver adds a quarter of a round trip, by which a slow link
+// maxSilence is how long awaitRelease must hear nothing from the leader to conclude that this node has been removed. It
+// exceeds the usual gap between the leader's messages. awaitRelease adds a quarter of a round trip, by which a slow link
 // can widen that gap.
 const maxSilence = 250 * time.Millisecond
 
@@ -62,10 +62,22 @@ func handOverTimeout(rttWithFsync time.Duration) time.Duration {
 	return time.Second + min(6*rttWithFsync, 3*time.Second)
 }
 
-// HandOver asks the leader to remove this node from the voters before it exits, and reports whether that happened in
+// HandOver reports whether the group carries on with the lot, and has released this node in time.
+func (l *Ledger) HandOver(ctx context.Context) bool {
+	// A learner needs no release, and a dead leader is as silent as one that has granted it. Only a read shows that there is
+	// still a majority. A node with a disk needn't know, since it keeps its copy.
+	hasMajority := l.HasQuorum()
+	if hasMajority && l.Journal == nil {
+		hasMajority = l.CatchUp(ctx) == nil
+	}
+	isReleased := l.awaitRelease(ctx)
+	return hasMajority && isReleased
+}
+
+// awaitRelease asks the leader to remove this node from the voters before it exits, and reports whether that happened in
 // time. A node with a disk keeps its vote, so it waits only until it is not the leader. If all the other nodes are
 // leaving too, there is nobody to hand over to, and it returns false at once.
-func (l *Ledger) HandOver(ctx context.Context) bool {
+func (l *Ledger) awaitRelease(ctx context.Context) bool {
 	l.loop.Add(raft.Input{IsLeaving: true})
 	_, roundTrip := l.transport.slowestLink()
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout(l.transport.rttWithFsync()))

@@ -42,8 +42,8 @@ type Ledger interface {
 	CheckQuorum() error
 	// Confirm waits for the given number of peers to acknowledge the changes in r. Under Raft it returns immediately.
 	Confirm(ctx context.Context, r lot.Receipt, nodes int) error
-	// HandOver prepares the cluster to carry on without this node, which is leaving. It reports whether a member that
-	// is staying has taken over with no changes lost, and gives up after a few seconds.
+	// HandOver prepares the cluster to carry on without this node, which is leaving. It reports whether that succeeded
+	// with no changes lost, and gives up after a few seconds.
 	HandOver(ctx context.Context) bool
 }
 

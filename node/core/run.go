@@ -176,8 +176,11 @@ func (n *Node) leave() {
 	mayLoseChanges := false
 	if len(n.View.Others()) > 0 {
 		handedOver := n.Ledger.HandOver(ctx)
+		if n.Ledger.Kind() == replica.DefaultLedger { // under Raft, a majority has every committed change
+			mayLoseChanges = !handedOver
+			handedOver = replicate.HasSuccessor(n.Replicator)
+		}
 		n.hasHandedOver.Store(handedOver)
-		mayLoseChanges = !handedOver && n.Ledger.Kind() == replica.DefaultLedger // a Raft majority has every committed change
 	}
 	if mayLoseChanges { // a goodbye would tell the members, and their verdicts, that nothing was lost
 		n.cfg.Log.Warn("left before another node had everything that was recorded here")

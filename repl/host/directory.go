@@ -11,6 +11,7 @@ import (
 	"github.com/kballard/go-shellquote"
 
 	"parking/node"
+	"parking/node/core/wait"
 	"parking/node/discover"
 	"parking/repl/settings"
 )
@@ -23,6 +24,7 @@ type directory struct {
 	env                   settings.Env
 	note                  func(text string)
 	needsCompany          func() bool // reports whether [Node.CheckLot] will fail if nodes run here and none can be joined
+	cookieChanged         wait.Signal
 
 	mu           sync.Mutex
 	ownID        discover.ID
@@ -86,6 +88,7 @@ func (d *directory) Accept(fingerprints, retired []string) error {
 	defer d.mu.Unlock()
 	d.ownID.Fingerprint = fingerprints[0]
 	d.accepted = fingerprints[1:]
+	d.cookieChanged.Send()
 	return err
 }
 

@@ -51,7 +51,8 @@ func (h *Node) recordRemoteMembers(ctx context.Context) {
 	}
 	isRemote := func(m node.Member) bool { return m.Status != member.Left && !m.Self && !join.IsLocal(m.Addr) }
 	for ctx.Err() == nil {
-		changed := h.View.Changed()
+		membersChanged := h.View.Changed()
+		cookieChanged := h.directory.cookieChanged.Next()
 		if slices.ContainsFunc(h.View.All(), isRemote) {
 			_ = settings.MakeUserDir(filepath.Dir(path))
 			_ = os.WriteFile(path, []byte(h.markerText()), 0o600)
@@ -59,7 +60,8 @@ func (h *Node) recordRemoteMembers(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-changed:
+		case <-membersChanged:
+		case <-cookieChanged:
 		case <-time.After(refreshInterval):
 		}
 	}

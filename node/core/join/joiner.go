@@ -212,6 +212,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 		}
 	}()
 	var failures []error
+	var cut error
 	hasAnswer := len(j.Join) == 0
 	deadline := time.Now().Add(rotationTimeout)
 	for _, addr := range j.Join {
@@ -230,7 +231,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 		case errors.Is(err, errSelf):
 			t.self = true
 		case errors.Is(err, errPartitioned): // start on this side of the partition, and join once it heals
-			hasAnswer = true
+			cut = fmt.Errorf(`%w at %s: %w until "heal"`, errUnreachable, addr, err)
 		case errors.Is(err, errRefused):
 			return err
 		case j.MustJoin:
@@ -255,7 +256,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 	}
 	if !hasAnswer {
 		onlySelf := fmt.Errorf("%w at %s: only this process is listening there", errUnreachable, j.Join[0])
-		j.joinErr = &UnreachableError{cmp.Or(cmp.Or(failures...), onlySelf)}
+		j.joinErr = &UnreachableError{cmp.Or(cmp.Or(failures...), cut, onlySelf)}
 		if j.requiresPeer() {
 			return j.joinErr
 		}

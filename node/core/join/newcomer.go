@@ -88,9 +88,7 @@ func (n Newcomer) Choose(ctx context.Context) (choice Choice, err error) {
 		choice.Name = q.choose()
 		isReserved = q.reserve(ctx, choice.Name)
 	}
-	for _, c := range q.contacts {
-		choice.HasCluster = choice.HasCluster || c.err == nil
-	}
+	choice.HasCluster = q.hasCluster()
 	if n.IsGuest {
 		choice.StoppedPorts = q.stoppedPorts(choice.Name)
 	}
@@ -213,6 +211,15 @@ func (q *nameQuery) reserve(ctx context.Context, name string) bool {
 		}
 	}
 	return true
+}
+
+func (q *nameQuery) hasCluster() bool {
+	for _, c := range q.contacts {
+		if c.err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (q *nameQuery) possiblyLiveAddrs() (addrs []string) {

@@ -30,19 +30,26 @@ func AwaitPeer(ctx context.Context, j *Joiner) error {
 	if j.joinErr == nil {
 		return nil
 	}
-	hasAnswered := func() bool {
-		return j.search.hasJoinedConfigured.Load() || slices.ContainsFunc(j.View.All(), func(m cluster.Member) bool {
-			return !m.Self && m.Status == member.Alive && slices.Contains(j.Join, m.Addr)
-		})
-	}
 	ctx, cancel := context.WithTimeout(ctx, searchInterval+time.Second)
 	defer cancel()
-	for !hasAnswered() || j.IsJoining() {
+	for !j.search.checkAnswered() || j.IsJoining() {
 		if !wait.For(ctx, yieldInterval) {
 			return j.joinErr
 		}
 	}
 	return nil
+}
+
+// checkAnswered reports whether a node at an address in Join has been a live member, at this call or an earlier one. That node
+// may have dialled first, in which case the search never greets it.
+func (s *search) checkAnswered() bool {
+	isJoinNode := func(m cluster.Member) bool {
+		return !m.Self && m.Status == member.Alive && slices.Contains(s.Join, m.Addr)
+	}
+	if slices.ContainsFunc(s.View.All(), isJoinNode) {
+		s.hasJoinedConfigured.Store(true)
+	}
+	return s.hasJoinedConfigured.Load()
 }
 
 // guestName is the name of a guest without a disk whose default name belongs to a stopped member. Such a guest leaves nothing
@@ -56,6 +63,8 @@ func (q *nameQuery) nameForGuest(name string, u nameUse) string {
 	switch {
 	case slices.Contains(q.Stored, name) || !slices.Contains(members, name):
 		return name
+	case q.HasDisk && !q.hasCluster(): // it creates a lot, which a later start will look for under the usual name
+		return name
 	case q.HasDisk:
 		return lot.FreeName(slices.Concat(members, u.running))
 	}
@@ -66,7 +75,8 @@ func (q *nameQuery) nameForGuest(name string, u nameUse) string {
 	return name
 }
 
-// stoppedPorts returns the ports on this host at which the cluster expects members other than name to return.
+// stoppedPorts returns the ports on this host at which the cluster expects members to return, except that of a guest
+// called name that has the member's lot.
 func (q *nameQuery) stoppedPorts(name string) []int {
 	ports := make(map[string]int)
 	maps.Copy(ports, q.LastPorts)
@@ -81,6 +91,9 @@ func (q *nameQuery) stoppedPorts(name string) []int {
 			}
 		}
 	}
-	own := ports[name]
+	own := 0
+	if slices.Contains(q.Stored, name) {
+		own = ports[name]
+	}
 	return slices.DeleteFunc(slices.Collect(maps.Values(ports)), func(port int) bool { return port == own })
 }

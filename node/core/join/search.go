@@ -30,7 +30,7 @@ type search struct {
 	joinNode func(ctx context.Context, hs *handshake) error
 	running  sync.WaitGroup
 
-	hasJoinedConfigured atomic.Bool // the search has joined a node in Join
+	hasJoinedConfigured atomic.Bool // a node in Join has become a member since Start
 
 	targets   map[string]*target // keyed by address
 	queue     []string           // addresses waiting for a handshake
@@ -151,6 +151,7 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 		return addrs
 	}
 	s.nextCheck = now.Add(searchInterval)
+	s.checkAnswered()
 	others := slices.Clone(s.Join)
 	for len(s.callers) > 0 {
 		others = append(others, <-s.callers)

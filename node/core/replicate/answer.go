@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -151,7 +150,6 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	ours := r.store.Version()
-	var replicated atomic.Bool
 	var leavers sync.Map // names of peers that are also leaving
 	var peers sync.WaitGroup
 	for _, name := range r.peers.Names() {
@@ -168,7 +166,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 					leavers.Store(name, true)
 					return
 				case got.version.Covers(ours):
-					replicated.Store(true)
+					r.hasSuccessor.Store(true)
 					cancel()
 					return
 				}
@@ -179,7 +177,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		})
 	}
 	peers.Wait()
-	if replicated.Load() {
+	if r.hasSuccessor.Load() {
 		return true
 	}
 	isLeaving := func(h lot.Host) bool {
@@ -197,3 +195,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 	}
 	return false
 }
+
+// HasSuccessor reports whether a peer that is staying has answered [Replicator.HandOver] with all of this replica's mutations.
+// Earlier acknowledgements don't count, since their senders may have died.
+func HasSuccessor(r *Replicator) bool { return r.hasSuccessor.Load() }
