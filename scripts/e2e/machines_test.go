@@ -166,8 +166,8 @@ func TestMachines(t *testing.T) {
 	})
 
 	t.Run("classroom", func(t *testing.T) {
-		larrys.t, garys.t = t, t
-		testClassroom(t, larrys, garys)
+		// Pipes stand in for the prompts, and would avoid the names and ports of the nodes that have stopped above.
+		testClassroom(t, newMachine(t, n, "larry"), newMachine(t, n, "gary"))
 	})
 
 	t.Run("restart", func(t *testing.T) {
