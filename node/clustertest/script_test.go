@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"context"
 	"errors"
 	"net/netip"
 	"slices"
@@ -40,7 +41,14 @@ func TestScriptsAtOneJoinAddressBothFail(t *testing.T) {
 			c.Directory = nil
 			c.Join = addrs(firstPort, 1)
 		}
-		scripts := []*testNode{l.launchAt(firstPort, "larry"), l.launchAt(firstPort+1, "gary")}
+		resolveSlowly := func(c *node.Config) { // keeps larry running until gary has dialled it
+			c.Join = append(c.Join, "slow.test:1")
+			c.Lookup = func(context.Context, string) ([]netip.Addr, error) {
+				time.Sleep(2 * time.Second)
+				return nil, errors.New("no such host")
+			}
+		}
+		scripts := []*testNode{l.launchAt(firstPort, "larry", resolveSlowly), l.launchAt(firstPort+1, "gary")}
 
 		for _, script := range scripts {
 			if _, ok := errors.AsType[*join.UnreachableError](l.awaitRefusal(script)); !ok {
