@@ -39,8 +39,8 @@ type LiveNode struct {
 	Retired      []string  `json:"retired,omitempty"`       // fingerprints of the most recently retired cookies
 	Second       string    `json:"second,omitempty"`        // fingerprint of the other cookie accepted during a rotation
 	IsApart      bool      `json:"apart,omitempty"`         // the node doesn't join others in this directory automatically
-	IsTransient  bool      `json:"transient,omitempty"`     // the node won't be back, so it leaves no port file
-	NeedsCompany bool      `json:"needs_company,omitempty"` // the node is a script that expects to get its lot from the others
+	IsTransient  bool      `json:"transient,omitempty"`     // the node is only a guest, so it leaves the port file alone
+	NeedsCompany bool      `json:"needs_company,omitempty"` // the node is a script that has yet to find a lot among the others
 }
 
 const (

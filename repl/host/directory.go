@@ -54,8 +54,9 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 	reservation.Describe(func(e *discover.LiveNode) {
 		e.Ledger = s.Ledger
 		e.IsApart = !s.JoinLocal
-		e.NeedsCompany = needsCompany(s)
-		e.IsTransient = s.IsGuest() && s.Data == ""
+		isService := s.IsSet("sname") && !s.HasCommand() // a named node on a silent pipe may be starting a second lot
+		e.NeedsCompany = needsCompany(s) && !isService
+		e.IsTransient = s.IsGuest()
 	})
 	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is world-writable, but private to its pod
 		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
@@ -65,7 +66,7 @@ func reserveName(s *settings.Settings, fingerprint string, note func(string)) (*
 		path:         dir,
 		env:          s.Env,
 		note:         note,
-		needsCompany: func() bool { return needsCompany(s) },
+		needsCompany: func() bool { return needsCompany(s) && s.HasCommand() },
 		ownID:        id,
 		notedNodes:   map[discover.ID]bool{},
 		mayBootstrap: s.JoinLocal && len(s.Join) == 0,

@@ -55,7 +55,7 @@ type Node struct {
 	data        *disk.Dir      // nil without --data
 	hadData     bool           // the data directory existed before this start
 	isDataNew   bool           // it had no journal
-	hasCompany  bool           // see CheckLot
+	hasLot      bool           // CheckLot has accepted a script's lot
 	Address     *addressMonitor
 	page        *PageServer // nil without a live page
 	pages       *pageKeeper

@@ -16,24 +16,31 @@ import (
 // reads a script's notes, so it has to fail instead. Call CheckLot once the node is ready.
 func (h *Node) CheckLot(ctx context.Context) error {
 	s := h.settings
-	if s.IsScript() && !h.hasCompany { // remember it, because those nodes may fail before a pipe's first command
-		h.hasCompany = slices.ContainsFunc(h.Members(), h.directory.isCompany)
-	}
-	switch {
-	case s.HasCommand() && len(s.Join) > 0:
+	if s.HasCommand() && len(s.Join) > 0 {
 		return join.AwaitPeer(ctx, h.Joiner)
-	case !needsCompany(s) || h.hasCompany:
+	}
+	if !needsCompany(s) || h.hasLot {
 		return nil
 	}
-	if why := h.directory.explainUnjoined(h.Members()); why != "" {
-		return fmt.Errorf("this script has found no lot to join: %s; to start a separate lot, pass --discover none", why)
+	members := h.Members()
+	why := ""
+	if !slices.ContainsFunc(members, h.directory.isCompany) {
+		why = h.directory.explainUnjoined(members)
 	}
-	return nil
+	switch {
+	case why == "":
+		h.hasLot = true // for good, even if the other nodes fail before a pipe's first command
+		h.directory.Describe(func(e *discover.LiveNode) { e.NeedsCompany = false })
+		return h.directory.Publish(h.Addr(), h.Self.Incarnation)
+	case !s.HasCommand():
+		return nil
+	}
+	return fmt.Errorf("this script has found no lot to join: %s; to start a separate lot, pass --discover none", why)
 }
 
 // needsCompany reports whether this is a script that can get a lot only from the other nodes on this host.
 func needsCompany(s *settings.Settings) bool {
-	return s.HasCommand() && s.JoinLocal && len(s.Join) == 0 && s.Data == ""
+	return s.IsScript() && s.JoinLocal && len(s.Join) == 0 && s.Data == ""
 }
 
 // isCompany reports whether m is a local node that this one has joined, and not just another script in search of a lot. Two of

@@ -231,7 +231,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 		case errors.Is(err, errSelf):
 			t.self = true
 		case errors.Is(err, errPartitioned): // start on this side of the partition, and join once it heals
-			cut = fmt.Errorf(`%w at %s: %w until "heal"`, errUnreachable, addr, err)
+			cut = fmt.Errorf(`cannot join %s: %w; type "heal" at a running node, or pass another --sname`, addr, err)
 		case errors.Is(err, errRefused):
 			return err
 		case j.MustJoin:
@@ -256,7 +256,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 	}
 	if !hasAnswer {
 		onlySelf := fmt.Errorf("%w at %s: only this process is listening there", errUnreachable, j.Join[0])
-		j.joinErr = &UnreachableError{cmp.Or(cmp.Or(failures...), cut, onlySelf)}
+		j.joinErr = cmp.Or[error](cut, &UnreachableError{cmp.Or(cmp.Or(failures...), onlySelf)})
 		if j.requiresPeer() {
 			return j.joinErr
 		}

@@ -19,12 +19,12 @@ import (
 // Call it before Start. If the requirement can arise later, also call [AwaitPeer].
 func RequirePeer(j *Joiner, isRequired func() bool) { j.requiresPeer = isRequired }
 
-// mayLackPeer reports whether Start may yet fail because of [RequirePeer].
+// mayLackPeer reports whether Start or [AwaitPeer] may yet fail because of [RequirePeer].
 func (j *Joiner) mayLackPeer() bool {
-	return len(j.Join) > 0 && j.requiresPeer() && !j.hasPeer.Load() && !j.Life.IsReady()
+	return len(j.Join) > 0 && j.requiresPeer() && !j.hasPeer.Load() && !j.search.checkAnswered()
 }
 
-// AwaitPeer returns an [*UnreachableError] unless another node has answered at an address in Join, or does so in the search's
+// AwaitPeer returns an error unless another node has answered at an address in Join, or does so in the search's
 // next round. Call it once the node is ready.
 func AwaitPeer(ctx context.Context, j *Joiner) error {
 	if j.joinErr == nil {
