@@ -472,10 +472,10 @@ func (x *Tally) GetOut() uint64 {
 
 type HelloRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Schema        uint32                 `protobuf:"varint,1,opt,name=schema,proto3" json:"schema,omitempty"`
+	Schema        uint32                 `protobuf:"varint,1,opt,name=schema,proto3" json:"schema,omitempty"` // the caller's wire.Schema
 	Ledger        string                 `protobuf:"bytes,2,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`                                   // the caller's listen address
-	WantsFaults   bool                   `protobuf:"varint,4,opt,name=wants_faults,json=wantsFaults,proto3" json:"wants_faults,omitempty"` // the caller understands `has_faults`
+	WantsFaults   bool                   `protobuf:"varint,4,opt,name=wants_faults,json=wantsFaults,proto3" json:"wants_faults,omitempty"` // the caller has yet to fetch the callee's faults; see `has_faults`
 	IsStarting    bool                   `protobuf:"varint,5,opt,name=is_starting,json=isStarting,proto3" json:"is_starting,omitempty"`    // the caller is not ready yet
 	WantsPull     bool                   `protobuf:"varint,6,opt,name=wants_pull,json=wantsPull,proto3" json:"wants_pull,omitempty"`       // the caller lost a name conflict, and has changes that the callee should pull
 	unknownFields protoimpl.UnknownFields
@@ -567,12 +567,13 @@ type HelloReply struct {
 	Addr    string   `protobuf:"bytes,8,opt,name=addr,proto3" json:"addr,omitempty"`        // the callee's listen address
 	Members []string `protobuf:"bytes,9,rep,name=members,proto3" json:"members,omitempty"`  // set along with `taken`: the names of all live members
 	Listed  bool     `protobuf:"varint,10,opt,name=listed,proto3" json:"listed,omitempty"`  // the callee lists the caller as alive
-	// The callee knows of injected faults or their tombstones, and has set no other field but `node`. The caller must
-	// fetch them, then retry without `wants_faults`.
+	// The callee knows of injected faults or their tombstones, and has set only `node` and `schema` besides. The
+	// caller must fetch them, then retry without `wants_faults`.
 	HasFaults     bool   `protobuf:"varint,11,opt,name=has_faults,json=hasFaults,proto3" json:"has_faults,omitempty"`
 	Profile       string `protobuf:"bytes,12,opt,name=profile,proto3" json:"profile,omitempty"`                    // the callee's --profile
 	Digest        []byte `protobuf:"bytes,13,opt,name=digest,proto3" json:"digest,omitempty"`                      // of the callee's replica
 	LacksLot      bool   `protobuf:"varint,14,opt,name=lacks_lot,json=lacksLot,proto3" json:"lacks_lot,omitempty"` // as in CountReply
+	Schema        uint32 `protobuf:"varint,15,opt,name=schema,proto3" json:"schema,omitempty"`                     // the callee's wire.Schema
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -705,6 +706,13 @@ func (x *HelloReply) GetLacksLot() bool {
 	return false
 }
 
+func (x *HelloReply) GetSchema() uint32 {
+	if x != nil {
+		return x.Schema
+	}
+	return 0
+}
+
 type CountRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -744,7 +752,7 @@ func (*CountRequest) Descriptor() ([]byte, []int) {
 type CountReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	LacksLot      bool                   `protobuf:"varint,1,opt,name=lacks_lot,json=lacksLot,proto3" json:"lacks_lot,omitempty"` // the callee started empty and hasn't received the lot yet
-	Leaving       bool                   `protobuf:"varint,2,opt,name=leaving,proto3" json:"leaving,omitempty"`                   // the callee is shutting down; never set before version 0.5.0
+	Leaving       bool                   `protobuf:"varint,2,opt,name=leaving,proto3" json:"leaving,omitempty"`                   // the callee is shutting down
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1059,7 +1067,6 @@ func (x *DigestReply) GetVehicles() []byte {
 
 type PullRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Schema        uint32                 `protobuf:"varint,1,opt,name=schema,proto3" json:"schema,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	Version       *Version               `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
 	Own           bool                   `protobuf:"varint,4,opt,name=own,proto3" json:"own,omitempty"`   // send only the callee's own mutations; `version` covers only those
@@ -1096,13 +1103,6 @@ func (x *PullRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use PullRequest.ProtoReflect.Descriptor instead.
 func (*PullRequest) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{17}
-}
-
-func (x *PullRequest) GetSchema() uint32 {
-	if x != nil {
-		return x.Schema
-	}
-	return 0
 }
 
 func (x *PullRequest) GetDigest() []byte {
@@ -1403,8 +1403,7 @@ func (x *PushRequest) GetUnconfirmed() bool {
 	return false
 }
 
-// Result reports whether the callee carried out a request. Most fields of this type are called "verdict" because Go
-// programs depend on that name. They are unrelated to the verdict command.
+// Result reports whether the callee carried out a request.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // a lot.Code; empty on success, or if `elsewhere` is set
@@ -1535,7 +1534,7 @@ func (x *PassRequest) GetVersion() *Version {
 
 type PassReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	Delta         []byte                 `protobuf:"bytes,2,opt,name=delta,proto3" json:"delta,omitempty"` // the changes that the callee made
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1571,9 +1570,9 @@ func (*PassReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{24}
 }
 
-func (x *PassReply) GetVerdict() *Result {
+func (x *PassReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -1648,7 +1647,7 @@ func (x *TakeRequest) GetVersion() *Version {
 
 type TakeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	Delta         []byte                 `protobuf:"bytes,2,opt,name=delta,proto3" json:"delta,omitempty"` // the callee's new claim
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1684,9 +1683,9 @@ func (*TakeReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{26}
 }
 
-func (x *TakeReply) GetVerdict() *Result {
+func (x *TakeReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -1799,7 +1798,7 @@ func (*OrderRequest_MoveTo) isOrderRequest_Order() {}
 
 type OrderReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	Delta         []byte                 `protobuf:"bytes,2,opt,name=delta,proto3" json:"delta,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1835,9 +1834,9 @@ func (*OrderReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
 }
 
-func (x *OrderReply) GetVerdict() *Result {
+func (x *OrderReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -1887,7 +1886,7 @@ func (*KillRequest) Descriptor() ([]byte, []int) {
 
 type KillReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1922,9 +1921,9 @@ func (*KillReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
 }
 
-func (x *KillReply) GetVerdict() *Result {
+func (x *KillReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -2075,117 +2074,19 @@ func (x *KnownFaults) GetHolders() []uint64 {
 	return nil
 }
 
-type InjectRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Fault         *Fault                 `protobuf:"bytes,1,opt,name=fault,proto3" json:"fault,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *InjectRequest) Reset() {
-	*x = InjectRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *InjectRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*InjectRequest) ProtoMessage() {}
-
-func (x *InjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use InjectRequest.ProtoReflect.Descriptor instead.
-func (*InjectRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
-}
-
-func (x *InjectRequest) GetFault() *Fault {
-	if x != nil {
-		return x.Fault
-	}
-	return nil
-}
-
-type InjectReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
-	DropsPushes   bool                   `protobuf:"varint,2,opt,name=drops_pushes,json=dropsPushes,proto3" json:"drops_pushes,omitempty"` // the callee supports `drop_pushes`, which older versions ignore
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *InjectReply) Reset() {
-	*x = InjectReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *InjectReply) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*InjectReply) ProtoMessage() {}
-
-func (x *InjectReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use InjectReply.ProtoReflect.Descriptor instead.
-func (*InjectReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
-}
-
-func (x *InjectReply) GetVerdict() *Result {
-	if x != nil {
-		return x.Verdict
-	}
-	return nil
-}
-
-func (x *InjectReply) GetDropsPushes() bool {
-	if x != nil {
-		return x.DropsPushes
-	}
-	return false
-}
-
-// HealRequest selects the links to repair: all links, the links of some nodes, the
-// listed links, or the links of one fault.
+// HealRequest selects the links to repair: all links, the links of some nodes, or the listed links.
 type HealRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	All           bool                   `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`
 	Nodes         []string               `protobuf:"bytes,2,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	Links         []*Fault_Link          `protobuf:"bytes,3,rep,name=links,proto3" json:"links,omitempty"`
-	Id            uint64                 `protobuf:"fixed64,4,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HealRequest) Reset() {
 	*x = HealRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2197,7 +2098,7 @@ func (x *HealRequest) String() string {
 func (*HealRequest) ProtoMessage() {}
 
 func (x *HealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2210,7 +2111,7 @@ func (x *HealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealRequest.ProtoReflect.Descriptor instead.
 func (*HealRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *HealRequest) GetAll() bool {
@@ -2234,16 +2135,9 @@ func (x *HealRequest) GetLinks() []*Fault_Link {
 	return nil
 }
 
-func (x *HealRequest) GetId() uint64 {
-	if x != nil {
-		return x.Id
-	}
-	return 0
-}
-
 type HealReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	Healed        []*Fault_Link          `protobuf:"bytes,2,rep,name=healed,proto3" json:"healed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2251,7 +2145,7 @@ type HealReply struct {
 
 func (x *HealReply) Reset() {
 	*x = HealReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2263,7 +2157,7 @@ func (x *HealReply) String() string {
 func (*HealReply) ProtoMessage() {}
 
 func (x *HealReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2276,12 +2170,12 @@ func (x *HealReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealReply.ProtoReflect.Descriptor instead.
 func (*HealReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
 }
 
-func (x *HealReply) GetVerdict() *Result {
+func (x *HealReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -2303,7 +2197,7 @@ type FaultsRequest struct {
 
 func (x *FaultsRequest) Reset() {
 	*x = FaultsRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2209,7 @@ func (x *FaultsRequest) String() string {
 func (*FaultsRequest) ProtoMessage() {}
 
 func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2222,7 @@ func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsRequest.ProtoReflect.Descriptor instead.
 func (*FaultsRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FaultsRequest) GetKnown() *KnownFaults {
@@ -2348,8 +2242,8 @@ func (x *FaultsRequest) GetHasLeft() bool {
 type FaultsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Faults        []*Fault               `protobuf:"bytes,1,rep,name=faults,proto3" json:"faults,omitempty"`
-	Sees          []string               `protobuf:"bytes,3,rep,name=sees,proto3" json:"sees,omitempty"`       // the nodes that the callee considers alive
-	Known         *KnownFaults           `protobuf:"bytes,4,opt,name=known,proto3" json:"known,omitempty"`     // absent before version 0.3.0
+	Sees          []string               `protobuf:"bytes,3,rep,name=sees,proto3" json:"sees,omitempty"` // the nodes that the callee considers alive
+	Known         *KnownFaults           `protobuf:"bytes,4,opt,name=known,proto3" json:"known,omitempty"`
 	Consent       *Result                `protobuf:"bytes,5,opt,name=consent,proto3" json:"consent,omitempty"` // a refusal if the callee accepts no faults
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2357,7 +2251,7 @@ type FaultsReply struct {
 
 func (x *FaultsReply) Reset() {
 	*x = FaultsReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2369,7 +2263,7 @@ func (x *FaultsReply) String() string {
 func (*FaultsReply) ProtoMessage() {}
 
 func (x *FaultsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2382,7 +2276,7 @@ func (x *FaultsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsReply.ProtoReflect.Descriptor instead.
 func (*FaultsReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FaultsReply) GetFaults() []*Fault {
@@ -2423,7 +2317,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2329,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2342,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClockRequest) GetOffsetMs() int64 {
@@ -2467,14 +2361,14 @@ func (x *ClockRequest) GetWhat() string {
 
 type ClockReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClockReply) Reset() {
 	*x = ClockReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2380,7 @@ func (x *ClockReply) String() string {
 func (*ClockReply) ProtoMessage() {}
 
 func (x *ClockReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,12 +2393,12 @@ func (x *ClockReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockReply.ProtoReflect.Descriptor instead.
 func (*ClockReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
 }
 
-func (x *ClockReply) GetVerdict() *Result {
+func (x *ClockReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -2522,7 +2416,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2428,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2441,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PauseRequest) GetNode() string {
@@ -2573,14 +2467,14 @@ func (x *PauseRequest) GetWhat() string {
 
 type PauseReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PauseReply) Reset() {
 	*x = PauseReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2486,7 @@ func (x *PauseReply) String() string {
 func (*PauseReply) ProtoMessage() {}
 
 func (x *PauseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,12 +2499,12 @@ func (x *PauseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseReply.ProtoReflect.Descriptor instead.
 func (*PauseReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
 }
 
-func (x *PauseReply) GetVerdict() *Result {
+func (x *PauseReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -2629,7 +2523,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2535,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2548,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ResumeRequest) GetAll() bool {
@@ -2695,7 +2589,7 @@ type ResumeReply struct {
 
 func (x *ResumeReply) Reset() {
 	*x = ResumeReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2601,7 @@ func (x *ResumeReply) String() string {
 func (*ResumeReply) ProtoMessage() {}
 
 func (x *ResumeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2614,7 @@ func (x *ResumeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReply.ProtoReflect.Descriptor instead.
 func (*ResumeReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ResumeReply) GetResumed() []string {
@@ -2750,7 +2644,7 @@ type Testimony struct {
 
 func (x *Testimony) Reset() {
 	*x = Testimony{}
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2762,7 +2656,7 @@ func (x *Testimony) String() string {
 func (*Testimony) ProtoMessage() {}
 
 func (x *Testimony) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2775,7 +2669,7 @@ func (x *Testimony) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony.ProtoReflect.Descriptor instead.
 func (*Testimony) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Testimony) GetState() *Testimony_State {
@@ -2816,7 +2710,7 @@ type TestifyRequest struct {
 
 func (x *TestifyRequest) Reset() {
 	*x = TestifyRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2828,7 +2722,7 @@ func (x *TestifyRequest) String() string {
 func (*TestifyRequest) ProtoMessage() {}
 
 func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2841,7 +2735,7 @@ func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestifyRequest.ProtoReflect.Descriptor instead.
 func (*TestifyRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TestifyRequest) GetLive() bool {
@@ -2876,7 +2770,7 @@ type CookieRequest struct {
 
 func (x *CookieRequest) Reset() {
 	*x = CookieRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2782,7 @@ func (x *CookieRequest) String() string {
 func (*CookieRequest) ProtoMessage() {}
 
 func (x *CookieRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2795,7 @@ func (x *CookieRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieRequest.ProtoReflect.Descriptor instead.
 func (*CookieRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CookieRequest) GetRotation() uint64 {
@@ -2984,7 +2878,7 @@ func (*CookieRequest_Forget) isCookieRequest_Step() {}
 
 type CookieReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Result        *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"` // for display: where the callee will read its cookie on its next start
 	Kept          bool                   `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`    // the callee has saved the cookie to `source` or, for `stage`, is able to
 	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`       // the reason if `kept` is false
@@ -2994,7 +2888,7 @@ type CookieReply struct {
 
 func (x *CookieReply) Reset() {
 	*x = CookieReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +2900,7 @@ func (x *CookieReply) String() string {
 func (*CookieReply) ProtoMessage() {}
 
 func (x *CookieReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,12 +2913,12 @@ func (x *CookieReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieReply.ProtoReflect.Descriptor instead.
 func (*CookieReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
 }
 
-func (x *CookieReply) GetVerdict() *Result {
+func (x *CookieReply) GetResult() *Result {
 	if x != nil {
-		return x.Verdict
+		return x.Result
 	}
 	return nil
 }
@@ -3061,7 +2955,7 @@ type GroupMessage struct {
 
 func (x *GroupMessage) Reset() {
 	*x = GroupMessage{}
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3073,7 +2967,7 @@ func (x *GroupMessage) String() string {
 func (*GroupMessage) ProtoMessage() {}
 
 func (x *GroupMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3086,7 +2980,7 @@ func (x *GroupMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMessage.ProtoReflect.Descriptor instead.
 func (*GroupMessage) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GroupMessage) GetSender() *GroupMember {
@@ -3124,7 +3018,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3136,7 +3030,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3149,7 +3043,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GroupMember) GetId() uint64 {
@@ -3252,7 +3146,7 @@ type GroupFrame struct {
 
 func (x *GroupFrame) Reset() {
 	*x = GroupFrame{}
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3264,7 +3158,7 @@ func (x *GroupFrame) String() string {
 func (*GroupFrame) ProtoMessage() {}
 
 func (x *GroupFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3277,7 +3171,7 @@ func (x *GroupFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupFrame.ProtoReflect.Descriptor instead.
 func (*GroupFrame) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{51}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupFrame) GetTo() uint64 {
@@ -3348,7 +3242,7 @@ type LogRequest struct {
 
 func (x *LogRequest) Reset() {
 	*x = LogRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3360,7 +3254,7 @@ func (x *LogRequest) String() string {
 func (*LogRequest) ProtoMessage() {}
 
 func (x *LogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3373,7 +3267,7 @@ func (x *LogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
 func (*LogRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LogRequest) GetNode() string {
@@ -3450,7 +3344,7 @@ type LogState struct {
 
 func (x *LogState) Reset() {
 	*x = LogState{}
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3356,7 @@ func (x *LogState) String() string {
 func (*LogState) ProtoMessage() {}
 
 func (x *LogState) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3369,7 @@ func (x *LogState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogState.ProtoReflect.Descriptor instead.
 func (*LogState) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{53}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *LogState) GetClock() uint64 {
@@ -3503,7 +3397,7 @@ type Version_Row struct {
 
 func (x *Version_Row) Reset() {
 	*x = Version_Row{}
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3409,7 @@ func (x *Version_Row) String() string {
 func (*Version_Row) ProtoMessage() {}
 
 func (x *Version_Row) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3564,7 +3458,7 @@ type NamesReply_Process struct {
 
 func (x *NamesReply_Process) Reset() {
 	*x = NamesReply_Process{}
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3576,7 +3470,7 @@ func (x *NamesReply_Process) String() string {
 func (*NamesReply_Process) ProtoMessage() {}
 
 func (x *NamesReply_Process) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3636,7 +3530,7 @@ type Fault_Link struct {
 
 func (x *Fault_Link) Reset() {
 	*x = Fault_Link{}
-	mi := &file_lot_wire_parking_proto_msgTypes[56]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3648,7 +3542,7 @@ func (x *Fault_Link) String() string {
 func (*Fault_Link) ProtoMessage() {}
 
 func (x *Fault_Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[56]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3735,7 +3629,7 @@ type KnownFaults_End struct {
 
 func (x *KnownFaults_End) Reset() {
 	*x = KnownFaults_End{}
-	mi := &file_lot_wire_parking_proto_msgTypes[57]
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3641,7 @@ func (x *KnownFaults_End) String() string {
 func (*KnownFaults_End) ProtoMessage() {}
 
 func (x *KnownFaults_End) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[57]
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3820,7 +3714,7 @@ type KnownFaults_Record struct {
 
 func (x *KnownFaults_Record) Reset() {
 	*x = KnownFaults_Record{}
-	mi := &file_lot_wire_parking_proto_msgTypes[58]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3832,7 +3726,7 @@ func (x *KnownFaults_Record) String() string {
 func (*KnownFaults_Record) ProtoMessage() {}
 
 func (x *KnownFaults_Record) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[58]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3908,7 +3802,7 @@ type Testimony_Live struct {
 
 func (x *Testimony_Live) Reset() {
 	*x = Testimony_Live{}
-	mi := &file_lot_wire_parking_proto_msgTypes[59]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3920,7 +3814,7 @@ func (x *Testimony_Live) String() string {
 func (*Testimony_Live) ProtoMessage() {}
 
 func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[59]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3933,7 +3827,7 @@ func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_Live.ProtoReflect.Descriptor instead.
 func (*Testimony_Live) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43, 0}
 }
 
 func (x *Testimony_Live) GetRow() uint32 {
@@ -3974,7 +3868,7 @@ type Testimony_State struct {
 
 func (x *Testimony_State) Reset() {
 	*x = Testimony_State{}
-	mi := &file_lot_wire_parking_proto_msgTypes[60]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +3880,7 @@ func (x *Testimony_State) String() string {
 func (*Testimony_State) ProtoMessage() {}
 
 func (x *Testimony_State) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[60]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +3893,7 @@ func (x *Testimony_State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_State.ProtoReflect.Descriptor instead.
 func (*Testimony_State) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43, 1}
 }
 
 func (x *Testimony_State) GetIncarnation() uint64 {
@@ -4069,7 +3963,7 @@ type LogRequest_Movement struct {
 
 func (x *LogRequest_Movement) Reset() {
 	*x = LogRequest_Movement{}
-	mi := &file_lot_wire_parking_proto_msgTypes[61]
+	mi := &file_lot_wire_parking_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +3975,7 @@ func (x *LogRequest_Movement) String() string {
 func (*LogRequest_Movement) ProtoMessage() {}
 
 func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[61]
+	mi := &file_lot_wire_parking_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +3988,7 @@ func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_Movement.ProtoReflect.Descriptor instead.
 func (*LogRequest_Movement) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 0}
 }
 
 func (x *LogRequest_Movement) GetPlate() string {
@@ -4128,7 +4022,7 @@ type LogRequest_GateClaim struct {
 
 func (x *LogRequest_GateClaim) Reset() {
 	*x = LogRequest_GateClaim{}
-	mi := &file_lot_wire_parking_proto_msgTypes[62]
+	mi := &file_lot_wire_parking_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4034,7 @@ func (x *LogRequest_GateClaim) String() string {
 func (*LogRequest_GateClaim) ProtoMessage() {}
 
 func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[62]
+	mi := &file_lot_wire_parking_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4047,7 @@ func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_GateClaim.ProtoReflect.Descriptor instead.
 func (*LogRequest_GateClaim) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 1}
 }
 
 func (x *LogRequest_GateClaim) GetGate() uint32 {
@@ -4181,7 +4075,7 @@ type LogRequest_NamedSetting struct {
 
 func (x *LogRequest_NamedSetting) Reset() {
 	*x = LogRequest_NamedSetting{}
-	mi := &file_lot_wire_parking_proto_msgTypes[63]
+	mi := &file_lot_wire_parking_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4193,7 +4087,7 @@ func (x *LogRequest_NamedSetting) String() string {
 func (*LogRequest_NamedSetting) ProtoMessage() {}
 
 func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[63]
+	mi := &file_lot_wire_parking_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4206,7 +4100,7 @@ func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_NamedSetting.ProtoReflect.Descriptor instead.
 func (*LogRequest_NamedSetting) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52, 2}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 2}
 }
 
 func (x *LogRequest_NamedSetting) GetName() string {
@@ -4273,7 +4167,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\vis_starting\x18\x05 \x01(\bR\n" +
 	"isStarting\x12\x1d\n" +
 	"\n" +
-	"wants_pull\x18\x06 \x01(\bR\twantsPull\"\xed\x02\n" +
+	"wants_pull\x18\x06 \x01(\bR\twantsPull\"\x85\x03\n" +
 	"\n" +
 	"HelloReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
@@ -4291,7 +4185,8 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"has_faults\x18\v \x01(\bR\thasFaults\x12\x18\n" +
 	"\aprofile\x18\f \x01(\tR\aprofile\x12\x16\n" +
 	"\x06digest\x18\r \x01(\fR\x06digest\x12\x1b\n" +
-	"\tlacks_lot\x18\x0e \x01(\bR\blacksLot\"\x0e\n" +
+	"\tlacks_lot\x18\x0e \x01(\bR\blacksLot\x12\x16\n" +
+	"\x06schema\x18\x0f \x01(\rR\x06schema\"\x0e\n" +
 	"\fCountRequest\"C\n" +
 	"\n" +
 	"CountReply\x12\x1b\n" +
@@ -4315,13 +4210,12 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\rDigestRequest\"M\n" +
 	"\vDigestReply\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x1a\n" +
-	"\bvehicles\x18\x04 \x01(\fR\bvehiclesJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04\"\x92\x01\n" +
+	"\bvehicles\x18\x04 \x01(\fR\bvehiclesJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04\"\x80\x01\n" +
 	"\vPullRequest\x12\x16\n" +
-	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12-\n" +
 	"\aversion\x18\x03 \x01(\v2\x13.parking.v1.VersionR\aversion\x12\x10\n" +
 	"\x03own\x18\x04 \x01(\bR\x03own\x12\x12\n" +
-	"\x04news\x18\x05 \x01(\bR\x04news\"\xb0\x01\n" +
+	"\x04news\x18\x05 \x01(\bR\x04newsJ\x04\b\x01\x10\x02\"\xb0\x01\n" +
 	"\tPullChunk\x12-\n" +
 	"\aversion\x18\x01 \x01(\v2\x13.parking.v1.VersionR\aversion\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\x12,\n" +
@@ -4350,30 +4244,30 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x04gate\x18\x01 \x01(\rR\x04gate\x12\x14\n" +
 	"\x05plate\x18\x02 \x01(\tR\x05plate\x12\x10\n" +
 	"\x03out\x18\x03 \x01(\bR\x03out\x12-\n" +
-	"\aversion\x18\x04 \x01(\v2\x13.parking.v1.VersionR\aversion\"O\n" +
-	"\tPassReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x14\n" +
+	"\aversion\x18\x04 \x01(\v2\x13.parking.v1.VersionR\aversion\"M\n" +
+	"\tPassReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"h\n" +
 	"\vTakeRequest\x12\x12\n" +
 	"\x04gate\x18\x01 \x01(\rR\x04gate\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12-\n" +
-	"\aversion\x18\x03 \x01(\v2\x13.parking.v1.VersionR\aversion\"O\n" +
-	"\tTakeReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x14\n" +
+	"\aversion\x18\x03 \x01(\v2\x13.parking.v1.VersionR\aversion\"M\n" +
+	"\tTakeReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"v\n" +
 	"\fOrderRequest\x12\x12\n" +
 	"\x04gate\x18\x01 \x01(\rR\x04gate\x12\x16\n" +
 	"\x05crash\x18\x02 \x01(\bH\x00R\x05crash\x12\x19\n" +
 	"\amove_to\x18\x03 \x01(\tH\x00R\x06moveTo\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reasonB\a\n" +
-	"\x05order\"P\n" +
+	"\x05order\"N\n" +
 	"\n" +
-	"OrderReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x14\n" +
+	"OrderReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"\r\n" +
-	"\vKillRequest\"9\n" +
-	"\tKillReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"\xea\x02\n" +
+	"\vKillRequest\"7\n" +
+	"\tKillReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\"\xea\x02\n" +
 	"\x05Fault\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04what\x18\x02 \x01(\tR\x04what\x12\x0e\n" +
@@ -4413,19 +4307,13 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\fremaining_ms\x18\x04 \x01(\x03R\vremainingMs\x12\x1b\n" +
 	"\thealed_ms\x18\x05 \x01(\x03R\bhealedMs\x12\x1b\n" +
 	"\thealed_by\x18\x06 \x01(\tR\bhealedBy\x12\x16\n" +
-	"\x06reason\x18\a \x01(\tR\x06reason\"8\n" +
-	"\rInjectRequest\x12'\n" +
-	"\x05fault\x18\x01 \x01(\v2\x11.parking.v1.FaultR\x05fault\"^\n" +
-	"\vInjectReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12!\n" +
-	"\fdrops_pushes\x18\x02 \x01(\bR\vdropsPushes\"s\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\"i\n" +
 	"\vHealRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12,\n" +
-	"\x05links\x18\x03 \x03(\v2\x16.parking.v1.Fault.LinkR\x05links\x12\x0e\n" +
-	"\x02id\x18\x04 \x01(\x06R\x02id\"i\n" +
-	"\tHealReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12.\n" +
+	"\x05links\x18\x03 \x03(\v2\x16.parking.v1.Fault.LinkR\x05linksJ\x04\b\x04\x10\x05\"g\n" +
+	"\tHealReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\x12.\n" +
 	"\x06healed\x18\x02 \x03(\v2\x16.parking.v1.Fault.LinkR\x06healed\"Y\n" +
 	"\rFaultsRequest\x12-\n" +
 	"\x05known\x18\x01 \x01(\v2\x17.parking.v1.KnownFaultsR\x05known\x12\x19\n" +
@@ -4437,17 +4325,17 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\aconsent\x18\x05 \x01(\v2\x12.parking.v1.ResultR\aconsent\"?\n" +
 	"\fClockRequest\x12\x1b\n" +
 	"\toffset_ms\x18\x01 \x01(\x03R\boffsetMs\x12\x12\n" +
-	"\x04what\x18\x02 \x01(\tR\x04what\":\n" +
+	"\x04what\x18\x02 \x01(\tR\x04what\"8\n" +
 	"\n" +
-	"ClockReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"M\n" +
+	"ClockReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\"M\n" +
 	"\fPauseRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x15\n" +
 	"\x06for_ms\x18\x02 \x01(\x03R\x05forMs\x12\x12\n" +
-	"\x04what\x18\x03 \x01(\tR\x04what\":\n" +
+	"\x04what\x18\x03 \x01(\tR\x04what\"8\n" +
 	"\n" +
-	"PauseReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"k\n" +
+	"PauseReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\"k\n" +
 	"\rResumeRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12\x14\n" +
@@ -4483,9 +4371,9 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x03use\x18\x03 \x01(\fH\x00R\x03use\x12\x14\n" +
 	"\x04drop\x18\x04 \x01(\tH\x00R\x04drop\x12\x18\n" +
 	"\x06forget\x18\x05 \x01(\tH\x00R\x06forgetB\x06\n" +
-	"\x04step\"y\n" +
-	"\vCookieReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x16\n" +
+	"\x04step\"w\n" +
+	"\vCookieReply\x12*\n" +
+	"\x06result\x18\x01 \x01(\v2\x12.parking.v1.ResultR\x06result\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x12\n" +
 	"\x04kept\x18\x03 \x01(\bR\x04kept\x12\x10\n" +
 	"\x03why\x18\x04 \x01(\tR\x03why\"o\n" +
@@ -4546,7 +4434,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x06Census\x129\n" +
 	"\x05Count\x12\x18.parking.v1.CountRequest\x1a\x16.parking.v1.CountReply2C\n" +
 	"\x06Roster\x129\n" +
-	"\x05Names\x12\x18.parking.v1.NamesRequest\x1a\x16.parking.v1.NamesReply2\xf7\a\n" +
+	"\x05Names\x12\x18.parking.v1.NamesRequest\x1a\x16.parking.v1.NamesReply2\xb9\a\n" +
 	"\x04Peer\x129\n" +
 	"\x05Hello\x12\x18.parking.v1.HelloRequest\x1a\x16.parking.v1.HelloReply\x128\n" +
 	"\x04Hold\x12\x17.parking.v1.HoldRequest\x1a\x15.parking.v1.HoldReply0\x01\x12<\n" +
@@ -4556,8 +4444,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x04Pass\x12\x17.parking.v1.PassRequest\x1a\x15.parking.v1.PassReply\x126\n" +
 	"\x04Take\x12\x17.parking.v1.TakeRequest\x1a\x15.parking.v1.TakeReply\x129\n" +
 	"\x05Order\x12\x18.parking.v1.OrderRequest\x1a\x16.parking.v1.OrderReply\x126\n" +
-	"\x04Kill\x12\x17.parking.v1.KillRequest\x1a\x15.parking.v1.KillReply\x12<\n" +
-	"\x06Inject\x12\x19.parking.v1.InjectRequest\x1a\x17.parking.v1.InjectReply\x126\n" +
+	"\x04Kill\x12\x17.parking.v1.KillRequest\x1a\x15.parking.v1.KillReply\x126\n" +
 	"\x04Heal\x12\x17.parking.v1.HealRequest\x1a\x15.parking.v1.HealReply\x12<\n" +
 	"\x06Faults\x12\x19.parking.v1.FaultsRequest\x1a\x17.parking.v1.FaultsReply\x129\n" +
 	"\x05Pause\x12\x18.parking.v1.PauseRequest\x1a\x16.parking.v1.PauseReply\x12<\n" +
@@ -4579,7 +4466,7 @@ func file_lot_wire_parking_proto_rawDescGZIP() []byte {
 }
 
 var file_lot_wire_parking_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_lot_wire_parking_proto_goTypes = []any{
 	(KnownFaults_End_Life)(0),       // 0: parking.v1.KnownFaults.End.Life
 	(*Replica)(nil),                 // 1: parking.v1.Replica
@@ -4615,127 +4502,121 @@ var file_lot_wire_parking_proto_goTypes = []any{
 	(*KillReply)(nil),               // 31: parking.v1.KillReply
 	(*Fault)(nil),                   // 32: parking.v1.Fault
 	(*KnownFaults)(nil),             // 33: parking.v1.KnownFaults
-	(*InjectRequest)(nil),           // 34: parking.v1.InjectRequest
-	(*InjectReply)(nil),             // 35: parking.v1.InjectReply
-	(*HealRequest)(nil),             // 36: parking.v1.HealRequest
-	(*HealReply)(nil),               // 37: parking.v1.HealReply
-	(*FaultsRequest)(nil),           // 38: parking.v1.FaultsRequest
-	(*FaultsReply)(nil),             // 39: parking.v1.FaultsReply
-	(*ClockRequest)(nil),            // 40: parking.v1.ClockRequest
-	(*ClockReply)(nil),              // 41: parking.v1.ClockReply
-	(*PauseRequest)(nil),            // 42: parking.v1.PauseRequest
-	(*PauseReply)(nil),              // 43: parking.v1.PauseReply
-	(*ResumeRequest)(nil),           // 44: parking.v1.ResumeRequest
-	(*ResumeReply)(nil),             // 45: parking.v1.ResumeReply
-	(*Testimony)(nil),               // 46: parking.v1.Testimony
-	(*TestifyRequest)(nil),          // 47: parking.v1.TestifyRequest
-	(*CookieRequest)(nil),           // 48: parking.v1.CookieRequest
-	(*CookieReply)(nil),             // 49: parking.v1.CookieReply
-	(*GroupMessage)(nil),            // 50: parking.v1.GroupMessage
-	(*GroupMember)(nil),             // 51: parking.v1.GroupMember
-	(*GroupFrame)(nil),              // 52: parking.v1.GroupFrame
-	(*LogRequest)(nil),              // 53: parking.v1.LogRequest
-	(*LogState)(nil),                // 54: parking.v1.LogState
-	(*Version_Row)(nil),             // 55: parking.v1.Version.Row
-	(*NamesReply_Process)(nil),      // 56: parking.v1.NamesReply.Process
-	(*Fault_Link)(nil),              // 57: parking.v1.Fault.Link
-	(*KnownFaults_End)(nil),         // 58: parking.v1.KnownFaults.End
-	(*KnownFaults_Record)(nil),      // 59: parking.v1.KnownFaults.Record
-	(*Testimony_Live)(nil),          // 60: parking.v1.Testimony.Live
-	(*Testimony_State)(nil),         // 61: parking.v1.Testimony.State
-	(*LogRequest_Movement)(nil),     // 62: parking.v1.LogRequest.Movement
-	(*LogRequest_GateClaim)(nil),    // 63: parking.v1.LogRequest.GateClaim
-	(*LogRequest_NamedSetting)(nil), // 64: parking.v1.LogRequest.NamedSetting
+	(*HealRequest)(nil),             // 34: parking.v1.HealRequest
+	(*HealReply)(nil),               // 35: parking.v1.HealReply
+	(*FaultsRequest)(nil),           // 36: parking.v1.FaultsRequest
+	(*FaultsReply)(nil),             // 37: parking.v1.FaultsReply
+	(*ClockRequest)(nil),            // 38: parking.v1.ClockRequest
+	(*ClockReply)(nil),              // 39: parking.v1.ClockReply
+	(*PauseRequest)(nil),            // 40: parking.v1.PauseRequest
+	(*PauseReply)(nil),              // 41: parking.v1.PauseReply
+	(*ResumeRequest)(nil),           // 42: parking.v1.ResumeRequest
+	(*ResumeReply)(nil),             // 43: parking.v1.ResumeReply
+	(*Testimony)(nil),               // 44: parking.v1.Testimony
+	(*TestifyRequest)(nil),          // 45: parking.v1.TestifyRequest
+	(*CookieRequest)(nil),           // 46: parking.v1.CookieRequest
+	(*CookieReply)(nil),             // 47: parking.v1.CookieReply
+	(*GroupMessage)(nil),            // 48: parking.v1.GroupMessage
+	(*GroupMember)(nil),             // 49: parking.v1.GroupMember
+	(*GroupFrame)(nil),              // 50: parking.v1.GroupFrame
+	(*LogRequest)(nil),              // 51: parking.v1.LogRequest
+	(*LogState)(nil),                // 52: parking.v1.LogState
+	(*Version_Row)(nil),             // 53: parking.v1.Version.Row
+	(*NamesReply_Process)(nil),      // 54: parking.v1.NamesReply.Process
+	(*Fault_Link)(nil),              // 55: parking.v1.Fault.Link
+	(*KnownFaults_End)(nil),         // 56: parking.v1.KnownFaults.End
+	(*KnownFaults_Record)(nil),      // 57: parking.v1.KnownFaults.Record
+	(*Testimony_Live)(nil),          // 58: parking.v1.Testimony.Live
+	(*Testimony_State)(nil),         // 59: parking.v1.Testimony.State
+	(*LogRequest_Movement)(nil),     // 60: parking.v1.LogRequest.Movement
+	(*LogRequest_GateClaim)(nil),    // 61: parking.v1.LogRequest.GateClaim
+	(*LogRequest_NamedSetting)(nil), // 62: parking.v1.LogRequest.NamedSetting
 }
 var file_lot_wire_parking_proto_depIdxs = []int32{
-	55, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
+	53, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
 	2,  // 1: parking.v1.StateChunk.version:type_name -> parking.v1.Version
 	2,  // 2: parking.v1.Announcement.version:type_name -> parking.v1.Version
-	56, // 3: parking.v1.NamesReply.processes:type_name -> parking.v1.NamesReply.Process
+	54, // 3: parking.v1.NamesReply.processes:type_name -> parking.v1.NamesReply.Process
 	2,  // 4: parking.v1.PullRequest.version:type_name -> parking.v1.Version
 	2,  // 5: parking.v1.PullChunk.version:type_name -> parking.v1.Version
 	3,  // 6: parking.v1.PullChunk.state:type_name -> parking.v1.StateChunk
 	1,  // 7: parking.v1.RouteRequest.replica:type_name -> parking.v1.Replica
 	2,  // 8: parking.v1.PushRequest.version:type_name -> parking.v1.Version
-	50, // 9: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
+	48, // 9: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
 	2,  // 10: parking.v1.PassRequest.version:type_name -> parking.v1.Version
-	23, // 11: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
+	23, // 11: parking.v1.PassReply.result:type_name -> parking.v1.Result
 	2,  // 12: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
-	23, // 13: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
-	23, // 14: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
-	23, // 15: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
-	57, // 16: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
-	59, // 17: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
-	32, // 18: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
-	23, // 19: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
-	57, // 20: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
-	23, // 21: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
-	57, // 22: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
-	33, // 23: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
-	32, // 24: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
-	33, // 25: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
-	23, // 26: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
-	23, // 27: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
-	23, // 28: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
-	61, // 29: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
-	60, // 30: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
-	23, // 31: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
-	51, // 32: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
-	52, // 33: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
-	62, // 34: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
-	63, // 35: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
-	64, // 36: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
-	3,  // 37: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
-	1,  // 38: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
-	0,  // 39: parking.v1.KnownFaults.End.life:type_name -> parking.v1.KnownFaults.End.Life
-	32, // 40: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
-	58, // 41: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
-	2,  // 42: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
-	1,  // 43: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
-	5,  // 44: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
-	10, // 45: parking.v1.Census.Count:input_type -> parking.v1.CountRequest
-	12, // 46: parking.v1.Roster.Names:input_type -> parking.v1.NamesRequest
-	8,  // 47: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
-	14, // 48: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
-	16, // 49: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
-	18, // 50: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
-	20, // 51: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
-	24, // 52: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
-	26, // 53: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
-	28, // 54: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
-	30, // 55: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
-	34, // 56: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
-	36, // 57: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
-	38, // 58: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
-	42, // 59: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
-	44, // 60: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
-	47, // 61: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
-	48, // 62: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
-	40, // 63: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
-	11, // 64: parking.v1.Census.Count:output_type -> parking.v1.CountReply
-	13, // 65: parking.v1.Roster.Names:output_type -> parking.v1.NamesReply
-	9,  // 66: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
-	15, // 67: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
-	17, // 68: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
-	19, // 69: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
-	21, // 70: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
-	25, // 71: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
-	27, // 72: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
-	29, // 73: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
-	31, // 74: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
-	35, // 75: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
-	37, // 76: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
-	39, // 77: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
-	43, // 78: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
-	45, // 79: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
-	46, // 80: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
-	49, // 81: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
-	41, // 82: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
-	64, // [64:83] is the sub-list for method output_type
-	45, // [45:64] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	23, // 13: parking.v1.TakeReply.result:type_name -> parking.v1.Result
+	23, // 14: parking.v1.OrderReply.result:type_name -> parking.v1.Result
+	23, // 15: parking.v1.KillReply.result:type_name -> parking.v1.Result
+	55, // 16: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
+	57, // 17: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
+	55, // 18: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
+	23, // 19: parking.v1.HealReply.result:type_name -> parking.v1.Result
+	55, // 20: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
+	33, // 21: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
+	32, // 22: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
+	33, // 23: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
+	23, // 24: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
+	23, // 25: parking.v1.ClockReply.result:type_name -> parking.v1.Result
+	23, // 26: parking.v1.PauseReply.result:type_name -> parking.v1.Result
+	59, // 27: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
+	58, // 28: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
+	23, // 29: parking.v1.CookieReply.result:type_name -> parking.v1.Result
+	49, // 30: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
+	50, // 31: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
+	60, // 32: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
+	61, // 33: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
+	62, // 34: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
+	3,  // 35: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
+	1,  // 36: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
+	0,  // 37: parking.v1.KnownFaults.End.life:type_name -> parking.v1.KnownFaults.End.Life
+	32, // 38: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
+	56, // 39: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
+	2,  // 40: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
+	1,  // 41: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
+	5,  // 42: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
+	10, // 43: parking.v1.Census.Count:input_type -> parking.v1.CountRequest
+	12, // 44: parking.v1.Roster.Names:input_type -> parking.v1.NamesRequest
+	8,  // 45: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
+	14, // 46: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
+	16, // 47: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
+	18, // 48: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
+	20, // 49: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
+	24, // 50: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
+	26, // 51: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
+	28, // 52: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
+	30, // 53: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
+	34, // 54: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
+	36, // 55: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
+	40, // 56: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
+	42, // 57: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
+	45, // 58: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
+	46, // 59: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
+	38, // 60: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
+	11, // 61: parking.v1.Census.Count:output_type -> parking.v1.CountReply
+	13, // 62: parking.v1.Roster.Names:output_type -> parking.v1.NamesReply
+	9,  // 63: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
+	15, // 64: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
+	17, // 65: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
+	19, // 66: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
+	21, // 67: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
+	25, // 68: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
+	27, // 69: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
+	29, // 70: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
+	31, // 71: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
+	35, // 72: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
+	37, // 73: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
+	41, // 74: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
+	43, // 75: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
+	44, // 76: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
+	47, // 77: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
+	39, // 78: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
+	61, // [61:79] is the sub-list for method output_type
+	43, // [43:61] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_lot_wire_parking_proto_init() }
@@ -4747,7 +4628,7 @@ func file_lot_wire_parking_proto_init() {
 		(*OrderRequest_Crash)(nil),
 		(*OrderRequest_MoveTo)(nil),
 	}
-	file_lot_wire_parking_proto_msgTypes[47].OneofWrappers = []any{
+	file_lot_wire_parking_proto_msgTypes[45].OneofWrappers = []any{
 		(*CookieRequest_Stage)(nil),
 		(*CookieRequest_Use)(nil),
 		(*CookieRequest_Drop)(nil),
@@ -4759,7 +4640,7 @@ func file_lot_wire_parking_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lot_wire_parking_proto_rawDesc), len(file_lot_wire_parking_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   64,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

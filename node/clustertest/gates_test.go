@@ -449,8 +449,8 @@ func TestGateDoesNotWaitForCaller(t *testing.T) {
 		switch {
 		case err != nil:
 			t.Errorf("Pass from a caller whose writes can't be pulled: got %v, want no error", err)
-		case r.Msg.GetVerdict().GetCode() != "":
-			t.Errorf("Pass from a caller whose writes can't be pulled: got verdict %v, want the vehicle admitted", r.Msg.GetVerdict())
+		case r.Msg.GetResult().GetCode() != "":
+			t.Errorf("Pass from a caller whose writes can't be pulled: got verdict %v, want the vehicle admitted", r.Msg.GetResult())
 		case !c[0].has("A"):
 			t.Error("the gate admitted A, but larry doesn't have it; want it in the lot")
 		}

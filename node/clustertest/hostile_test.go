@@ -232,13 +232,13 @@ func TestHostileCalls(t *testing.T) {
 			{Gate: 1, Version: &wire.Version{Rows: []*wire.Version_Row{{}}}},
 		} {
 			r, err := link.Take(ctx, connect.NewRequest(m))
-			if err != nil || r.Msg.GetVerdict().GetCode() == "" {
+			if err != nil || r.Msg.GetResult().GetCode() == "" {
 				t.Errorf("take %d of %v: %v, %v", i, m, r, err)
 			}
 		}
 		for i, m := range []*wire.OrderRequest{{Gate: 1}, {Gate: 99, Order: &wire.OrderRequest_Crash{Crash: true}}, {Gate: 1, Order: &wire.OrderRequest_MoveTo{MoveTo: "nobody"}}} {
 			r, err := link.Order(ctx, connect.NewRequest(m))
-			if err != nil || r.Msg.GetVerdict().GetCode() == "" && !r.Msg.GetVerdict().GetElsewhere() {
+			if err != nil || r.Msg.GetResult().GetCode() == "" && !r.Msg.GetResult().GetElsewhere() {
 				t.Errorf("order %d of %v: %v, %v", i, m, r, err)
 			}
 		}
@@ -248,7 +248,7 @@ func TestHostileCalls(t *testing.T) {
 			if _, cannot := proto.Marshal(req); cannot != nil {
 				continue // Protobuf can't encode invalid UTF-8
 			}
-			if err != nil || r.Msg.GetVerdict().GetCode() != string(lot.Usage) {
+			if err != nil || r.Msg.GetResult().GetCode() != string(lot.Usage) {
 				t.Errorf("the plate %q was answered %v, %v", p, r, err)
 			}
 		}

@@ -62,8 +62,6 @@ const (
 	PeerOrderProcedure = "/parking.v1.Peer/Order"
 	// PeerKillProcedure is the fully-qualified name of the Peer's Kill RPC.
 	PeerKillProcedure = "/parking.v1.Peer/Kill"
-	// PeerInjectProcedure is the fully-qualified name of the Peer's Inject RPC.
-	PeerInjectProcedure = "/parking.v1.Peer/Inject"
 	// PeerHealProcedure is the fully-qualified name of the Peer's Heal RPC.
 	PeerHealProcedure = "/parking.v1.Peer/Heal"
 	// PeerFaultsProcedure is the fully-qualified name of the Peer's Faults RPC.
@@ -240,8 +238,6 @@ type PeerClient interface {
 	Order(context.Context, *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error)
 	// Kill makes the callee exit immediately, without leaving the cluster.
 	Kill(context.Context, *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error)
-	// Inject applies a fault on the callee.
-	Inject(context.Context, *connect.Request[wire.InjectRequest]) (*connect.Response[wire.InjectReply], error)
 	// Heal removes injected faults from the callee.
 	Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error)
 	// Faults syncs both nodes' known faults, and returns the callee's active faults and live members.
@@ -323,12 +319,6 @@ func NewPeerClient(httpClient connect.HTTPClient, baseURL string, opts ...connec
 			connect.WithSchema(peerMethods.ByName("Kill")),
 			connect.WithClientOptions(opts...),
 		),
-		inject: connect.NewClient[wire.InjectRequest, wire.InjectReply](
-			httpClient,
-			baseURL+PeerInjectProcedure,
-			connect.WithSchema(peerMethods.ByName("Inject")),
-			connect.WithClientOptions(opts...),
-		),
 		heal: connect.NewClient[wire.HealRequest, wire.HealReply](
 			httpClient,
 			baseURL+PeerHealProcedure,
@@ -385,7 +375,6 @@ type peerClient struct {
 	take    *connect.Client[wire.TakeRequest, wire.TakeReply]
 	order   *connect.Client[wire.OrderRequest, wire.OrderReply]
 	kill    *connect.Client[wire.KillRequest, wire.KillReply]
-	inject  *connect.Client[wire.InjectRequest, wire.InjectReply]
 	heal    *connect.Client[wire.HealRequest, wire.HealReply]
 	faults  *connect.Client[wire.FaultsRequest, wire.FaultsReply]
 	pause   *connect.Client[wire.PauseRequest, wire.PauseReply]
@@ -438,11 +427,6 @@ func (c *peerClient) Order(ctx context.Context, req *connect.Request[wire.OrderR
 // Kill calls parking.v1.Peer.Kill.
 func (c *peerClient) Kill(ctx context.Context, req *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error) {
 	return c.kill.CallUnary(ctx, req)
-}
-
-// Inject calls parking.v1.Peer.Inject.
-func (c *peerClient) Inject(ctx context.Context, req *connect.Request[wire.InjectRequest]) (*connect.Response[wire.InjectReply], error) {
-	return c.inject.CallUnary(ctx, req)
 }
 
 // Heal calls parking.v1.Peer.Heal.
@@ -500,8 +484,6 @@ type PeerHandler interface {
 	Order(context.Context, *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error)
 	// Kill makes the callee exit immediately, without leaving the cluster.
 	Kill(context.Context, *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error)
-	// Inject applies a fault on the callee.
-	Inject(context.Context, *connect.Request[wire.InjectRequest]) (*connect.Response[wire.InjectReply], error)
 	// Heal removes injected faults from the callee.
 	Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error)
 	// Faults syncs both nodes' known faults, and returns the callee's active faults and live members.
@@ -579,12 +561,6 @@ func NewPeerHandler(svc PeerHandler, opts ...connect.HandlerOption) (string, htt
 		connect.WithSchema(peerMethods.ByName("Kill")),
 		connect.WithHandlerOptions(opts...),
 	)
-	peerInjectHandler := connect.NewUnaryHandler(
-		PeerInjectProcedure,
-		svc.Inject,
-		connect.WithSchema(peerMethods.ByName("Inject")),
-		connect.WithHandlerOptions(opts...),
-	)
 	peerHealHandler := connect.NewUnaryHandler(
 		PeerHealProcedure,
 		svc.Heal,
@@ -647,8 +623,6 @@ func NewPeerHandler(svc PeerHandler, opts ...connect.HandlerOption) (string, htt
 			peerOrderHandler.ServeHTTP(w, r)
 		case PeerKillProcedure:
 			peerKillHandler.ServeHTTP(w, r)
-		case PeerInjectProcedure:
-			peerInjectHandler.ServeHTTP(w, r)
 		case PeerHealProcedure:
 			peerHealHandler.ServeHTTP(w, r)
 		case PeerFaultsProcedure:
@@ -706,10 +680,6 @@ func (UnimplementedPeerHandler) Order(context.Context, *connect.Request[wire.Ord
 
 func (UnimplementedPeerHandler) Kill(context.Context, *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Kill is not implemented"))
-}
-
-func (UnimplementedPeerHandler) Inject(context.Context, *connect.Request[wire.InjectRequest]) (*connect.Response[wire.InjectReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Inject is not implemented"))
 }
 
 func (UnimplementedPeerHandler) Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error) {

@@ -270,7 +270,7 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 		saveErr = s.Rotations.cfg.Store.Check(in.text)
 	}
 	reply := &wire.CookieReply{
-		Verdict: peer.EncodeResult(err),
+		Result: peer.EncodeResult(err),
 		Source:  peer.ValidText(s.Rotations.cfg.Store.Source()),
 		Kept:    saveErr == nil,
 	}

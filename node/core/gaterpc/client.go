@@ -80,7 +80,7 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	if err != nil && !crdt.Joinable(err) {
 		return r, err
 	}
-	if refusal := decodeResult(reply.Msg.GetVerdict()); refusal != nil {
+	if refusal := decodeResult(reply.Msg.GetResult()); refusal != nil {
 		return r, refusal
 	}
 	r = replica.Receipt(ms)
@@ -118,7 +118,7 @@ func (c *Client) sendOrder(ctx context.Context, node string, req *wire.OrderRequ
 	if _, err := c.merge(node, reply.Msg.GetDelta()); !crdt.Joinable(err) {
 		return err
 	}
-	return decodeResult(reply.Msg.GetVerdict())
+	return decodeResult(reply.Msg.GetResult())
 }
 
 // Take asks node to claim and start gate g, which this node has already stopped.
@@ -143,7 +143,7 @@ func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason str
 	if _, err := c.merge(node, reply.Msg.GetDelta()); !crdt.Joinable(err) {
 		return r, err
 	}
-	return lot.Receipt{Delta: reply.Msg.GetDelta()}, decodeResult(reply.Msg.GetVerdict())
+	return lot.Receipt{Delta: reply.Msg.GetDelta()}, decodeResult(reply.Msg.GetResult())
 }
 
 // merge decodes a reply's delta and merges it into the ledger. An error that satisfies crdt.Joinable means that

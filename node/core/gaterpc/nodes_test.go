@@ -100,7 +100,7 @@ func (c calls) Pass(ctx context.Context, r *connect.Request[wire.PassRequest]) (
 		return c.Server.Pass(ctx, r)
 	}
 	v, delta, err := c.node.fakeAnswer()
-	return connect.NewResponse(&wire.PassReply{Verdict: v, Delta: delta}), err
+	return connect.NewResponse(&wire.PassReply{Result: v, Delta: delta}), err
 }
 
 func (c calls) Order(ctx context.Context, r *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
@@ -108,7 +108,7 @@ func (c calls) Order(ctx context.Context, r *connect.Request[wire.OrderRequest])
 		return c.Server.Order(ctx, r)
 	}
 	v, delta, err := c.node.fakeAnswer()
-	return connect.NewResponse(&wire.OrderReply{Verdict: v, Delta: delta}), err
+	return connect.NewResponse(&wire.OrderReply{Result: v, Delta: delta}), err
 }
 
 func (c calls) Take(ctx context.Context, r *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
@@ -116,7 +116,7 @@ func (c calls) Take(ctx context.Context, r *connect.Request[wire.TakeRequest]) (
 		return c.Server.Take(ctx, r)
 	}
 	v, delta, err := c.node.fakeAnswer()
-	return connect.NewResponse(&wire.TakeReply{Verdict: v, Delta: delta}), err
+	return connect.NewResponse(&wire.TakeReply{Result: v, Delta: delta}), err
 }
 
 // gateCount is large enough to include two-digit gates.

@@ -38,7 +38,7 @@ func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]
 	caller := peer.Caller(ctx).Name
 	plate, err := lot.ParsePlate(req.Msg.GetPlate())
 	if err != nil {
-		return connect.NewResponse(&wire.PassReply{Verdict: encodeResult(g, err)}), nil
+		return connect.NewResponse(&wire.PassReply{Result: encodeResult(g, err)}), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
@@ -50,7 +50,7 @@ func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]
 	s.Ledger.Pace(ctx)
 	receipt, err := s.Gates.Keeper.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.Msg.GetOut(), For: caller})
 	s.emitSent(receipt)
-	return connect.NewResponse(&wire.PassReply{Verdict: encodeResult(g, err), Delta: receipt.Delta}), nil
+	return connect.NewResponse(&wire.PassReply{Result: encodeResult(g, err), Delta: receipt.Delta}), nil
 }
 
 // catchUp waits until the local replica covers the caller's version vector, so that the gate doesn't contradict what
@@ -82,7 +82,7 @@ func (s Server) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]
 	g := lot.GateID(req.Msg.GetGate())
 	claim, err := s.take(ctx, peer.Caller(ctx).Name, g, req.Msg)
 	s.emitSent(claim)
-	return connect.NewResponse(&wire.TakeReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
+	return connect.NewResponse(&wire.TakeReply{Result: encodeResult(g, err), Delta: claim.Delta}), nil
 }
 
 // take refuses the gate unless it can first catch up with the caller, so that the new owner knows everything the gate
@@ -125,7 +125,7 @@ func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderReques
 	default:
 		err = lot.Refuse(lot.Usage, "%s does not know this request; give all nodes the same version of parking", s.Replica.Self().Node())
 	}
-	return connect.NewResponse(&wire.OrderReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
+	return connect.NewResponse(&wire.OrderReply{Result: encodeResult(g, err), Delta: claim.Delta}), nil
 }
 
 func encodeResult(g lot.GateID, err error) *wire.Result {

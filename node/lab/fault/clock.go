@@ -65,7 +65,7 @@ func (c *Controller) handleClock(by lot.Host, req *wire.ClockRequest) *wire.Cloc
 	if err == nil {
 		c.replaceClock(d, by.Node, req.GetWhat())
 	}
-	return &wire.ClockReply{Verdict: peer.EncodeResult(err)}
+	return &wire.ClockReply{Result: peer.EncodeResult(err)}
 }
 
 // replaceClock sets the local skew to d, records it as a new fault unless d is 0, and tombstones the previous one.

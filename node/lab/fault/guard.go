@@ -153,7 +153,7 @@ func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRe
 	}
 	if r.Msg.GetWantsFaults() {
 		if s.c.hasFaults() || s.c.hasUpdatesFor(caller.Incarnation) {
-			return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil
+			return connect.NewResponse(&wire.HelloReply{Schema: wire.Schema, Node: s.c.cfg.Self, HasFaults: true}), nil
 		}
 	}
 	return admit(ctx, s.Guard, s.PeerHandler.Hello, r)

@@ -70,7 +70,7 @@ func (c *Controller) handleKill(by lot.Host, _ *wire.KillRequest) *wire.KillRepl
 	if err == nil {
 		time.AfterFunc(killDelay, func() { c.exit(by.Node) })
 	}
-	return &wire.KillReply{Verdict: peer.EncodeResult(err)}
+	return &wire.KillReply{Result: peer.EncodeResult(err)}
 }
 
 func (c *Controller) exit(by string) {

@@ -51,7 +51,7 @@ func fetchReplica(
 		theirs.version, err = crdt.DecodeVersion(c.GetVersion())
 		return err
 	}
-	probe := &wire.PullRequest{Schema: wire.Schema, Version: &wire.Version{}, News: true}
+	probe := &wire.PullRequest{Version: &wire.Version{}, News: true}
 	err = replicate.Stream(ctx, client, name, probe, readVersion)
 	if err != nil && !errors.Is(err, enough) {
 		return theirs, err
@@ -60,7 +60,7 @@ func fetchReplica(
 	both := ours.Version().Meet(theirs.version)
 	var state crdt.Stager
 	received := 0
-	req := &wire.PullRequest{Schema: wire.Schema, Version: crdt.EncodeVersion(both)}
+	req := &wire.PullRequest{Version: crdt.EncodeVersion(both)}
 	err = replicate.Stream(ctx, client, name, req, func(c *wire.PullChunk) error {
 		if c.GetVersion() != nil {
 			return readVersion(c)

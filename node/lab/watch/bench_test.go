@@ -25,7 +25,7 @@ func BenchmarkChanges(b *testing.B) {
 			ctx, cancel := context.WithCancel(b.Context())
 			defer cancel()
 			if isWatched {
-				go n.Follow(ctx, func(events []*Event, _ time.Time) error {
+				go n.Follow(ctx, true, func(events []*Event, _ time.Time) error {
 					for _, e := range events {
 						e.encode()
 					}

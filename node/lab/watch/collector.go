@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -40,8 +39,8 @@ type collector struct {
 	batch batch
 }
 
-// listen attaches a new collector to the bus until stop is called. It uses ctx only for [omitsDetails].
-func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
+// listen attaches a new collector to the bus until stop is called.
+func (t *Tracer) listen(withDetails bool) (c *collector, stop func()) {
 	c = &collector{tracer: t, ready: make(chan struct{}, 1), batch: newBatch()}
 	detach := []func(){
 		t.Bus.Applied.Attach(c.addStep),
@@ -54,7 +53,7 @@ func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
 		attach(c, &t.Bus.Leaving, t.leavingEvent),
 	}
 	describeGroup := groupEventWithoutTail
-	if !omitsDetails(ctx) {
+	if withDetails {
 		describeGroup = groupEvent
 		detach = append(detach, attach(c, event.On[member.Copy](t.Bus), gossipEvent))
 		detach = append(detach, attach(c, &t.Bus.Merged, fanoutEvent))

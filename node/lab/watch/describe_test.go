@@ -24,7 +24,7 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 		n.Ledger.Record(t.Context(), lot.Request{Claims: []lot.GateClaim{{Gate: 3, Claim: claim}}})
 	}
 	began := time.UnixMilli(1_800_000_000_000)
-	collector, stop := n.listen(t.Context())
+	collector, stop := n.listen(true)
 	defer stop()
 	for _, c := range []struct {
 		what any
@@ -178,7 +178,7 @@ func TestSnapshotHasEachFault(t *testing.T) {
 			{ID: 3 << 11, What: "clock gary", Node: "gary"},
 		}
 	}
-	c, stop := n.listen(t.Context())
+	c, stop := n.listen(true)
 	defer stop()
 	_, e := n.snapshot(c)
 	links := []faultLink{{From: "larry", To: "gary"}, {From: "larry", To: "moe", Delay: 1e-6}}

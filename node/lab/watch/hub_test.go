@@ -97,7 +97,7 @@ func (n *testNode) source() (s Source, stop func()) {
 	ended := make(chan struct{})
 	return Source{
 		Host: n.Self,
-		Events: func(ctx context.Context, receive func([]*Event, time.Time) error) error {
+		Events: func(ctx context.Context, withDetails bool, receive func([]*Event, time.Time) error) error {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
 			go func() {
@@ -107,7 +107,7 @@ func (n *testNode) source() (s Source, stop func()) {
 				case <-ctx.Done():
 				}
 			}()
-			return n.Follow(ctx, receive)
+			return n.Follow(ctx, withDetails, receive)
 		},
 		Dead: func() bool {
 			select {
@@ -123,7 +123,7 @@ func (n *testNode) source() (s Source, stop func()) {
 func silentSource(name string) Source {
 	return Source{
 		Host: lot.Host{Node: name, Incarnation: 1 << 32},
-		Events: func(ctx context.Context, _ func([]*Event, time.Time) error) error {
+		Events: func(ctx context.Context, _ bool, _ func([]*Event, time.Time) error) error {
 			<-ctx.Done()
 			return ctx.Err()
 		},
@@ -291,12 +291,12 @@ func TestHubHearsNodeAgain(t *testing.T) {
 		var isMute atomic.Bool
 		follow := gary.Events
 		var hangUp func()
-		gary.Events = func(ctx context.Context, receive func([]*Event, time.Time) error) error {
+		gary.Events = func(ctx context.Context, withDetails bool, receive func([]*Event, time.Time) error) error {
 			if attempts.Add(1); isMute.Load() {
 				return errors.New("no route to host")
 			}
 			ctx, hangUp = context.WithCancel(ctx)
-			return follow(ctx, receive)
+			return follow(ctx, withDetails, receive)
 		}
 		h := newTestHub(t, gary)
 		h.next()
@@ -333,13 +333,13 @@ func TestHubMeetsOldVersion(t *testing.T) {
 		h.next()
 		h.add(gary)
 		time.Sleep(time.Minute)
-		if got, want := lives(h.next()), []string{"gary silent its version of parking has no live page"}; !slices.Equal(got, want) {
+		if got, want := lives(h.next()), []string{"gary silent it has no live page"}; !slices.Equal(got, want) {
 			t.Errorf("the events are %q, want %q", got, want)
 		}
 		if n := attempts.Load(); n != 1 {
 			t.Errorf("the hub called the node %d times", n)
 		}
-		if n := h.node("gary"); n.State != StateUnheard || n.Why != "its version of parking has no live page" {
+		if n := h.node("gary"); n.State != StateUnheard || n.Why != "it has no live page" {
 			t.Errorf("a new page shows %+v", n)
 		}
 		ended.Store(true)
@@ -355,8 +355,8 @@ func TestHubCorrectsClocks(t *testing.T) {
 		larry, _ := n.source()
 		h := newTestHub(t, Source{
 			Host: larry.Host, Dead: larry.Dead,
-			Events: func(ctx context.Context, receive func([]*Event, time.Time) error) error {
-				return larry.Events(ctx, func(events []*Event, now time.Time) error {
+			Events: func(ctx context.Context, withDetails bool, receive func([]*Event, time.Time) error) error {
+				return larry.Events(ctx, withDetails, func(events []*Event, now time.Time) error {
 					for _, e := range events {
 						e.shiftTimes(millis(time.Unix(3600, 0)))
 					}

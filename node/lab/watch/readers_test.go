@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"parking/node/event"
-	"parking/node/event/news"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parking/node/event"
+	"parking/node/event/news"
 )
 
 // The hub must keep running while any reader remains. All readers must get the same events, each at its own pace.
@@ -177,7 +178,7 @@ func TestGroupIsUnheardAfterwards(t *testing.T) {
 		n := newGroupNode(groupIn(1))
 		for range 3 {
 			ctx, cancel := context.WithCancel(t.Context())
-			go n.Follow(ctx, func([]*Event, time.Time) error { return nil })
+			go n.Follow(ctx, true, func([]*Event, time.Time) error { return nil })
 			synctest.Wait()
 			if !event.On[news.GroupChanged](n.Bus).HasListeners() || !n.Bus.Command.HasListeners() {
 				t.Error("the tracer does not listen to the group")

@@ -35,8 +35,7 @@ type service struct{ Server }
 func (s service) Events(
 	ctx context.Context, req *connect.Request[wire.EventsRequest], stream *connect.ServerStream[wire.EventsReply],
 ) error {
-	ctx = withOmitDetails(ctx, req.Msg.GetOmitDetails())
-	return s.Tracer.Follow(ctx, func(events []*Event, now time.Time) error {
+	return s.Tracer.Follow(ctx, !req.Msg.GetOmitDetails(), func(events []*Event, now time.Time) error {
 		reply := &wire.EventsReply{NowUs: now.UnixMicro()}
 		for _, e := range events {
 			reply.Events = append(reply.Events, e.encode()...)
@@ -60,10 +59,10 @@ func NewClient(c *http.Client, url string) Client {
 }
 
 // Events implements [Source.Events] for a remote process.
-func (c Client) Events(ctx context.Context, receive func(events []*Event, now time.Time) error) error {
+func (c Client) Events(ctx context.Context, withDetails bool, receive func(events []*Event, now time.Time) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.rpc.Events(ctx, connect.NewRequest(&wire.EventsRequest{OmitDetails: omitsDetails(ctx)}))
+	stream, err := c.rpc.Events(ctx, connect.NewRequest(&wire.EventsRequest{OmitDetails: !withDetails}))
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func TestClientAndServer(t *testing.T) {
 	for i := range 3 {
 		plate := fmt.Sprint("CAR ", i)
 		var got []string
-		err := client.Events(t.Context(), func(events []*Event, now time.Time) error {
+		err := client.Events(t.Context(), true, func(events []*Event, now time.Time) error {
 			if time.Since(now).Abs() > time.Minute {
 				t.Errorf("the clock of the server shows %v", now)
 			}
@@ -52,11 +52,11 @@ func TestClientAndServer(t *testing.T) {
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	if err := client.Events(ctx, func([]*Event, time.Time) error { cancel(); return nil }); err == nil {
+	if err := client.Events(ctx, true, func([]*Event, time.Time) error { cancel(); return nil }); err == nil {
 		t.Error("the stream ended without an error")
 	}
 	s.Close()
-	if err := client.Events(t.Context(), func([]*Event, time.Time) error { return nil }); err == nil {
+	if err := client.Events(t.Context(), true, func([]*Event, time.Time) error { return nil }); err == nil {
 		t.Error("a stream from a closed server")
 	}
 	if _, _, err := client.Exec(t.Context(), "read"); err == nil {
@@ -70,7 +70,7 @@ func TestReceiverFails(t *testing.T) {
 	for calls := range 4 {
 		n := newTestNode("larry")
 		sent := 0
-		err := n.Follow(t.Context(), func(events []*Event, _ time.Time) error {
+		err := n.Follow(t.Context(), true, func(events []*Event, _ time.Time) error {
 			if sent++; sent > calls {
 				return broken
 			}
@@ -89,7 +89,7 @@ func TestLastEvents(t *testing.T) {
 	n := newTestNode("larry")
 	ctx, end := context.WithCancel(t.Context())
 	var last []*Event
-	_ = n.Follow(ctx, func(events []*Event, _ time.Time) error {
+	_ = n.Follow(ctx, true, func(events []*Event, _ time.Time) error {
 		if last = events; ctx.Err() == nil {
 			n.Bus.Leaving.Emit(event.Leaving{})
 			end()

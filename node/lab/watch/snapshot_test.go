@@ -32,7 +32,7 @@ func TestSnapshotHasEachField(t *testing.T) {
 	for i := range 2 {
 		n.move(t, fmt.Sprint("CAR ", i), false)
 	}
-	c, stop := n.listen(t.Context())
+	c, stop := n.listen(true)
 	defer stop()
 	n.move(t, "CAR 1", true)
 	before, e := n.snapshot(c)
@@ -96,7 +96,7 @@ func TestLatestEntriesEqualModel(t *testing.T) {
 func TestBatchIsLimited(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	n := newTestNode("larry")
-	c, stop := n.listen(t.Context())
+	c, stop := n.listen(true)
 	defer stop()
 	for _, test := range []struct {
 		steps, changes int // number of Applied events, and changes per event
@@ -170,7 +170,7 @@ func TestBatchIsLimited(t *testing.T) {
 // follows. Excess refusals, by contrast, must be summarized in one extra event.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
-	c, stop := n.listen(t.Context())
+	c, stop := n.listen(true)
 	defer stop()
 	for range 2 {
 		for _, count := range []int{maxListed, maxListed + 1} {

@@ -43,8 +43,8 @@ type Tracer struct {
 
 // Follow implements [Source.Events] for this node: it sends a snapshot, then events and heartbeats, until ctx is done
 // or send fails. A receiver that falls behind gets aggregated events followed by a new snapshot.
-func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time.Time) error) error {
-	c, stop := t.listen(ctx)
+func (t *Tracer) Follow(ctx context.Context, withDetails bool, send func(events []*Event, now time.Time) error) error {
+	c, stop := t.listen(withDetails)
 	defer stop()
 	var nextSnapshot time.Time // earliest time for the next one; zero before the first
 	isCurrent := false         // whether the receiver has been sent every change to this node's state

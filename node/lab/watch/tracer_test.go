@@ -75,7 +75,7 @@ func (n *testNode) follow(t *testing.T) (next func() []*Event) {
 	t.Cleanup(cancel)
 	var mu sync.Mutex
 	var events []*Event
-	go n.Follow(ctx, func(more []*Event, _ time.Time) error {
+	go n.Follow(ctx, true, func(more []*Event, _ time.Time) error {
 		mu.Lock()
 		defer mu.Unlock()
 		events = append(events, more...)
@@ -105,7 +105,7 @@ func TestNobodyFollows(t *testing.T) {
 		defer cancel()
 		for _, want := range []bool{false, true, false} {
 			if want {
-				go n.Follow(ctx, func([]*Event, time.Time) error { return nil })
+				go n.Follow(ctx, true, func([]*Event, time.Time) error { return nil })
 			}
 			synctest.Wait()
 			b := n.Bus
@@ -197,7 +197,7 @@ func TestSlowReceiver(t *testing.T) {
 		n := newTestNode("larry")
 		var events []*Event
 		reads := make(chan struct{})
-		go n.Follow(t.Context(), func(more []*Event, _ time.Time) error {
+		go n.Follow(t.Context(), true, func(more []*Event, _ time.Time) error {
 			events = append(events, more...)
 			<-reads
 			return nil

@@ -350,7 +350,7 @@ func (x *WatchRequest) GetEvents() Events {
 type WatchReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Line          string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`                                    // has no trailing newline
-	Events        Events                 `protobuf:"varint,2,opt,name=events,proto3,enum=parking.attach.v1.Events" json:"events,omitempty"` // echoed in the first reply, so that clients can detect older nodes that ignore it
+	Events        Events                 `protobuf:"varint,2,opt,name=events,proto3,enum=parking.attach.v1.Events" json:"events,omitempty"` // echoed in the first reply, as the attach of 0.8.0 requires
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -528,7 +528,7 @@ type WhoReply struct {
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Cluster       string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	WaitsFor      string                 `protobuf:"bytes,3,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                                                         // why the node isn't ready for commands; empty once it is
-	Members       map[string]string      `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // addresses by name, omitting members that have left; empty before 0.5.0
+	Members       map[string]string      `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // addresses by name, omitting members that have left
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

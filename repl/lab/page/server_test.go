@@ -76,7 +76,7 @@ func newTestPage(t *testing.T, change func(*httptest.Server)) *testPage {
 }
 
 // send implements [watch.Source.Events] by forwarding c.events.
-func (c *fakeCluster) send(ctx context.Context, receive func([]*watch.Event, time.Time) error) error {
+func (c *fakeCluster) send(ctx context.Context, _ bool, receive func([]*watch.Event, time.Time) error) error {
 	for alive := time.Tick(time.Second); ; {
 		var events []*watch.Event
 		select {

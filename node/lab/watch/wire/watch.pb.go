@@ -10,11 +10,12 @@
 package wire
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 
 type EventsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	OmitDetails   bool                   `protobuf:"varint,1,opt,name=omit_details,json=omitDetails,proto3" json:"omit_details,omitempty"` // omit copy events and the tail of group events; ignored by version 0.3
+	OmitDetails   bool                   `protobuf:"varint,1,opt,name=omit_details,json=omitDetails,proto3" json:"omit_details,omitempty"` // omit copy events and the tail of group events
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
