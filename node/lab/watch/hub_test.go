@@ -324,7 +324,7 @@ func TestHubMeetsOldVersion(t *testing.T) {
 		var ended atomic.Bool
 		gary := silentSource("gary")
 		gary.Dead = ended.Load
-		gary.Events = func(context.Context, func([]*Event, time.Time) error) error {
+		gary.Events = func(context.Context, bool, func([]*Event, time.Time) error) error {
 			attempts.Add(1)
 			return connect.NewError(connect.CodeUnimplemented, errors.New("404 Not Found"))
 		}
