@@ -64,17 +64,6 @@ func (v Version) Seen() iter.Seq2[Replica, spans.Set] {
 	}
 }
 
-// Replicas yields the version vector: each replica in sorted order, with its [Version.Max].
-func (v Version) Replicas() iter.Seq2[Replica, uint64] {
-	return func(yield func(Replica, uint64) bool) {
-		for rep, s := range v.Seen() {
-			if !yield(rep, s.Max()) {
-				return
-			}
-		}
-	}
-}
-
 // set replaces rep's sequence numbers, dropping rep from v if s is empty.
 func (v Version) set(rep Replica, s spans.Set) {
 	v.seqs[rep] = s

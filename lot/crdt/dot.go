@@ -71,9 +71,6 @@ type Dot struct {
 // String formats d as name/incarnation:sequence.
 func (d Dot) String() string { return fmt.Sprintf("%v:%d", d.Replica, d.Seq) }
 
-// Hash returns a hash of d that is the same on every node.
-func (d Dot) Hash() uint64 { return mix(d.Replica.id.Value().hash + mix(d.Seq)) }
-
 func (d Dot) compare(o Dot) int {
 	return cmp.Or(d.Replica.Compare(o.Replica), cmp.Compare(d.Seq, o.Seq))
 }

@@ -31,14 +31,6 @@ func (s Set) Covers(x Span) bool {
 	return i < len(s) && s[i].First <= x.First
 }
 
-// Beyond returns the lowest number that is at least n and not in the set.
-func (s Set) Beyond(n uint64) uint64 {
-	if i := s.search(n); i < len(s) && s[i].First <= n {
-		return s[i].Last + 1
-	}
-	return n
-}
-
 // Max returns the end of the span that starts at 1, or 0 if there is none. This is the set's entry in a version vector.
 func (s Set) Max() uint64 {
 	if len(s) > 0 && s[0].First == 1 {

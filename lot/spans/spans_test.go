@@ -48,12 +48,8 @@ func difference(s Set, want mapSet) string {
 		}
 	}
 	for n := range uint64(40) {
-		next := n
-		for want[next] {
-			next++
-		}
-		if s.Has(n) != want[n] || s.Beyond(n) != next {
-			return fmt.Sprintf("%v has %d: %v; beyond it comes %d", s, n, s.Has(n), s.Beyond(n))
+		if s.Has(n) != want[n] {
+			return fmt.Sprintf("%v has %d: got %v, want %v", s, n, s.Has(n), want[n])
 		}
 	}
 	return ""

@@ -11,7 +11,6 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/disk"
-	"parking/node/internal/private"
 	"parking/node/lab/history"
 )
 
@@ -119,10 +118,13 @@ func (s *sim) configureNode(x *slot, c *node.Config) {
 		c.Data = x.disk
 	}
 	if s.shortLogs {
-		private.SizesOf(c).Segment = 5000
+		c.Tuning.SegmentSize = 5000
 		if !s.isRaft() {
-			private.SizesOf(c).Log = 40
+			c.Tuning.LogSize = 40
 		}
+	}
+	if s.fastPushPull {
+		c.Tuning.PushPull = 300 * time.Millisecond
 	}
 	if s.computers != oneComputer {
 		c.Directory = directory{new(lab), x.name, c.Directory.(directory).host}

@@ -19,7 +19,6 @@ import (
 	"parking/node"
 	"parking/node/disk"
 	"parking/node/event"
-	"parking/node/internal/private"
 	"parking/node/lab/history"
 	"parking/node/lab/verdict"
 )
@@ -42,7 +41,7 @@ func (l *lab) addDisks(ledger string, segmentSize int) *disks {
 			d.byName[c.Name] = new(disk.Memory)
 		}
 		c.Ledger, c.Data = ledger, d.byName[c.Name]
-		private.SizesOf(c).Segment = segmentSize
+		c.Tuning.SegmentSize = segmentSize
 	}
 	return d
 }
@@ -400,7 +399,7 @@ func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) 
 // A joining node that catches up through a full state transfer must write that state to disk.
 func TestWholeStateReachesDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		larry := l.start("larry", func(c *node.Config) { private.SizesOf(c).Log = 2 })
+		larry := l.start("larry", func(c *node.Config) { c.Tuning.LogSize = 2 })
 		for i := range 10 {
 			mustEnter(t, larry, lot.Plate(fmt.Sprint("CAR ", i)))
 		}

@@ -8,7 +8,6 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/node"
-	"parking/node/core/join"
 )
 
 // startClass starts larry, gary and harry with disks, as if on separate machines, and rebalances the gates. Both gary
@@ -97,7 +96,7 @@ func TestRestartedFirstNodeAwaitsRedial(t *testing.T) {
 			onLaptops(t, func(*node.Config) {}, func(t *testing.T, l *lab, _, _, _ *testNode) {
 				c.stop(l)
 				time.Sleep(700 * time.Millisecond)
-				l.beforeRun = func(n *testNode) { join.ExpectRedial(n.Joiner) }
+				l.beforeRun = func(n *testNode) { n.Joiner.ExpectRedial() }
 				began := time.Now()
 
 				larry := l.atLaptop(0, "larry", 0)

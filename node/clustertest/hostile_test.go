@@ -23,6 +23,7 @@ import (
 	"parking/lot/wire"
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
 	"parking/node/lab/simcluster"
@@ -204,7 +205,7 @@ func (l *lab) peerClient(name string) (dial func(addr string) *peer.Link) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	cert, err := simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
+	cert, err := simcluster.Keys().Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -288,7 +289,7 @@ func TestHostilePushStreams(t *testing.T) {
 			t.Fatal(err)
 		}
 		open := func(keys *cookie.Keys) (*tls.Conn, error) {
-			cert, err := keys.Certify(cookie.Identity{Cluster: "parking", Name: "mallory", Incarnation: 7}, rand.Reader)
+			cert, err := keys.Certify(credential.Identity{Cluster: "parking", Name: "mallory", Incarnation: 7}, rand.Reader)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,15 +13,12 @@ import (
 	"parking/node/core/replicate"
 	"parking/node/event"
 	"parking/node/event/news"
-	"parking/node/internal/private"
 	"parking/node/member"
 )
 
-// Key derivation is slow and many test nodes share a cookie, so cache the results.
-func init() { private.DeriveKeys = deriveKeys }
-
 var derived sync.Map // maps each cookie to its *cookie.Keys
 
+// deriveKeys is [cookie.Derive] with a cache, because derivation is slow and many test nodes share a cookie.
 func deriveKeys(text string) (*cookie.Keys, error) {
 	if keys, ok := derived.Load(text); ok {
 		return keys.(*cookie.Keys), nil

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 
 	"parking/lot"
-	"parking/node/cookie"
+	"parking/node/core/credential"
 	"parking/node/core/join"
 	"parking/node/core/peer"
 	"parking/node/lab/simcluster"
@@ -27,7 +27,7 @@ func (l *lab) newcomer(port int) join.Newcomer {
 		},
 		Dialer: rawDialer{host},
 		Certify: func(h lot.Host) (peer.Credentials, error) {
-			id := cookie.Identity{Cluster: "parking", Name: h.Node, Incarnation: h.Incarnation}
+			id := credential.Identity{Cluster: "parking", Name: h.Node, Incarnation: h.Incarnation}
 			return simcluster.Keys().Certify(id, cryptorand.Reader)
 		},
 		RuntimeDir: fmt.Sprint(slotAt(host.Addr())),

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/consensus"
 	"parking/node/disk"
 )
 
@@ -58,7 +57,7 @@ func TestNewNodeWaitsOnlyForVoteItCanGet(t *testing.T) {
 				isSlow.Store(true)
 
 				n := l.start(c.newcomer, keepDiskIf(c.hasDisk))
-				l.eventually(3*time.Second, "the end of the wait", func() bool { return !consensus.IsJoining(n.Status().Group) })
+				l.eventually(3*time.Second, "the end of the wait", func() bool { return !n.Status().Group.IsJoining })
 
 				if got := n.Status().Group.IsVoter; got != c.wantVote {
 					t.Errorf("when %s stopped waiting, IsVoter = %t, want %t", n.Name(), got, c.wantVote)

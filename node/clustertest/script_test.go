@@ -10,7 +10,6 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/core"
 	"parking/node/core/join"
 )
 
@@ -20,7 +19,7 @@ func TestScriptAtItsJoinAddressLeavesNeighboursAlone(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		gary := d.cluster("gary", "harry")[0]
 		mustEnter(t, gary, "ONE")
-		d.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, func() bool { return true }) }
+		d.beforeRun = func(n *testNode) { n.Joiner.RequirePeer(func() bool { return true }) }
 
 		err := d.awaitRefusal(d.launchAt(firstPort+9, "larry", func(c *node.Config) { c.Join = addrs(firstPort+9, 1) }))
 
@@ -36,7 +35,7 @@ func TestScriptAtItsJoinAddressLeavesNeighboursAlone(t *testing.T) {
 // A script may have taken the port of its own --join node, and be about to find out. Another must not mistake it for that node.
 func TestScriptsAtOneJoinAddressBothFail(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.beforeRun = func(n *testNode) { join.RequirePeer(n.Joiner, func() bool { return true }) }
+		l.beforeRun = func(n *testNode) { n.Joiner.RequirePeer(func() bool { return true }) }
 		l.configure = func(c *node.Config) {
 			c.Directory = nil
 			c.Join = addrs(firstPort, 1)
@@ -139,10 +138,10 @@ func TestOnlyAStayingMemberTakesOver(t *testing.T) {
 				l.leave("larry")
 				l.leave("gary")
 
-				if !core.HasHandedOver(harry.Node.Node) {
+				if !harry.HasHandedOver() {
 					t.Error("harry left a running cluster: got no hand-over, want one")
 				}
-				if core.HasHandedOver(larry.Node.Node) && core.HasHandedOver(gary.Node.Node) {
+				if larry.HasHandedOver() && gary.HasHandedOver() {
 					t.Error("larry and gary left together: got a hand-over from each, want at most one")
 				}
 			})
@@ -168,7 +167,7 @@ func TestDeadMembersTakeNothingOver(t *testing.T) {
 
 					l.leave(name)
 
-					if core.HasHandedOver(last.Node.Node) {
+					if last.HasHandedOver() {
 						t.Errorf("%s left just after the others had died: got a hand-over, want none", name)
 					}
 				})

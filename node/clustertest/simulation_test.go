@@ -115,12 +115,7 @@ func newSim(l *lab, w world) *sim {
 	}
 	s.syncTime = maxSync - s.upTo(maxSync)*3/4
 	s.addSlots()
-	l.beforeRun = func(n *testNode) {
-		if w.fastPushPull {
-			n.Mux.Transport = fastPushPullNetwork{n.Mux.Transport}
-		}
-		s.observe(n)
-	}
+	l.beforeRun = s.observe
 	return s
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/internal/private"
 	"parking/node/lab/verdict"
 )
 
@@ -30,7 +29,7 @@ func TestVerdictAfterLoad(t *testing.T) {
 		for _, how := range []string{"short log", "restart"} {
 			t.Run(ledger+", "+how, labTest(func(t *testing.T, l *lab) {
 				if how == "short log" {
-					l.configure = func(c *node.Config) { private.SizesOf(c).Log = 8 }
+					l.configure = func(c *node.Config) { c.Tuning.LogSize = 8 }
 				}
 				d := l.addDisks(ledger, 1) // tiny segments force snapshots
 				d.startAll("larry", "gary")

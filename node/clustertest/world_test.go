@@ -33,10 +33,6 @@ type world struct {
 	fastPushPull bool // Serf exchanges member lists so often that they race with leaves and restarts
 }
 
-type fastPushPullNetwork struct{ member.Transport }
-
-func (fastPushPullNetwork) PushPullInterval() time.Duration { return 300 * time.Millisecond }
-
 // Values of world.pace.
 const (
 	calm        = "calm"        // nodes only join and leave, one at a time

@@ -62,8 +62,9 @@ func handOverTimeout(rttWithFsync time.Duration) time.Duration {
 	return time.Second + min(6*rttWithFsync, 3*time.Second)
 }
 
-// HandOver reports whether the group carries on with the lot, and has released this node in time.
-func (l *Ledger) HandOver(ctx context.Context) bool {
+// HandOver implements core.Ledger. hasSuccessor reports whether the group carries on with the lot, and has released this
+// node in time. isSafe is always true, since a majority has every committed change.
+func (l *Ledger) HandOver(ctx context.Context) (isSafe, hasSuccessor bool) {
 	// A learner needs no release, and a dead leader is as silent as one that has granted it. Only a read shows that there is
 	// still a majority. A node with a disk needn't know, since it keeps its copy.
 	hasMajority := l.HasQuorum()
@@ -71,7 +72,7 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 		hasMajority = l.CatchUp(ctx) == nil
 	}
 	isReleased := l.awaitRelease(ctx)
-	return hasMajority && isReleased
+	return true, hasMajority && isReleased
 }
 
 // awaitRelease asks the leader to remove this node from the voters before it exits, and reports whether that happened in

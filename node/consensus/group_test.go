@@ -21,6 +21,7 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/cookie"
 	"parking/node/core/cluster"
+	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/core/replica"
 	"parking/node/event"
@@ -100,7 +101,7 @@ type group struct {
 func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		keys, err := cookie.FromSecret([]byte(strings.Repeat("k", cookie.SecretSize)))
+		keys, err := credential.FromSecret([]byte(strings.Repeat("k", credential.SecretSize)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +125,7 @@ func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 type endpoint struct {
 	Config
 	host        *simnet.Host
-	certificate *cookie.Certificate
+	certificate *credential.Certificate
 	ctx         context.Context // cancelled when the process stops
 	running     sync.WaitGroup
 	end         func() // stops the process and waits for it to exit
@@ -139,7 +140,7 @@ func (g *group) connect(name string) *endpoint {
 		g.t.Fatal(err)
 	}
 	self, log := lot.Host{Node: name, Incarnation: uint64(g.started)}, slog.New(slog.DiscardHandler)
-	certificate, err := g.keys.Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: self.Incarnation}, cryptorand.Reader)
+	certificate, err := g.keys.Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: self.Incarnation}, cryptorand.Reader)
 	if err != nil {
 		g.t.Fatal(err)
 	}

@@ -37,7 +37,7 @@ func TestNodesRestartAgainAndAgain(t *testing.T) {
 			}
 			n, isLeaving := g.nodes[name], round%2 == 1
 			if isLeaving {
-				if !n.HandOver(t.Context()) {
+				if _, hasSuccessor := n.HandOver(t.Context()); !hasSuccessor {
 					t.Errorf("round %d: %s leaves, but the group keeps its vote", round, name)
 				}
 				g.stop(name, member.Left)

@@ -36,12 +36,9 @@ type Status struct {
 	IsVoter  bool     // whether this process is a voter
 	Problem  string   // why the group is unavailable, or "" if it is available
 	Warning  string   // lists the voters omitted from Voters; set only if Problem is empty
-
-	isJoining bool
+	// IsJoining is set if the node has yet to join the group, but can do so without the user's help.
+	IsJoining bool
 }
-
-// IsJoining reports whether the node has yet to join the group, but can do so without the user's help.
-func IsJoining(s Status) bool { return s.isJoining }
 
 // Describe returns this node's view of the group. It doesn't contact other nodes.
 func (l *Ledger) Describe() Status {
@@ -56,7 +53,7 @@ func (l *Ledger) Describe() Status {
 	}
 	d.Problem = l.explainProblem(l.checkQuorum())
 	vs := l.transport.classifyVoters(s.Voters)
-	d.isJoining = l.isJoining(s)
+	d.IsJoining = l.isJoining(s)
 	if d.Problem == "" && len(vs.restarted) > 0 {
 		d.Warning = vs.rule() + explainRestarted(vs) + "; the leader moves such a vote within a minute, so end no other voter until then"
 	}

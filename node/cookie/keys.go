@@ -37,6 +37,9 @@ const (
 	argonThreads = 1
 )
 
+// Keys holds the keys that a cluster derives from its cookie.
+type Keys = credential.Keys
+
 // Derive derives the cluster's keys from cookie, ignoring one trailing newline. It is deliberately slow and uses 19 MiB
 // of memory. The error wraps [ErrInvalid] if cookie is blank or longer than [MaxLen].
 func Derive(cookie string) (*Keys, error) {
@@ -44,7 +47,7 @@ func Derive(cookie string) (*Keys, error) {
 	if err := checkCookie(cookie); err != nil {
 		return nil, err
 	}
-	secret := argon2.IDKey([]byte(cookie), []byte(argonSalt), argonPasses, argonMemory, argonThreads, SecretSize)
+	secret := argon2.IDKey([]byte(cookie), []byte(argonSalt), argonPasses, argonMemory, argonThreads, credential.SecretSize)
 	return credential.FromSecret(secret)
 }
 

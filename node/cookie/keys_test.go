@@ -6,12 +6,14 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"parking/node/core/credential"
 )
 
 // secretKeys returns deterministic keys. Each value of fill stands for a different cookie.
 func secretKeys(t testing.TB, fill byte) *Keys {
 	t.Helper()
-	k, err := FromSecret(bytes.Repeat([]byte{fill}, SecretSize))
+	k, err := credential.FromSecret(bytes.Repeat([]byte{fill}, credential.SecretSize))
 	if err != nil {
 		t.Fatal(err)
 	}

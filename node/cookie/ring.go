@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"parking/node/core/credential"
 	"parking/node/core/wait"
 )
 
@@ -19,28 +20,28 @@ const maxRetired = 4
 //
 // A Ring is safe for concurrent use and never blocks a handshake.
 type Ring struct {
-	id     Identity
+	id     credential.Identity
 	random io.Reader
 	ahead  chan struct{}
 
 	mu             sync.Mutex
-	accepted       []*Certificate  // the primary, then the secondary if any; never modified in place
-	staged         bool            // the secondary is the next cookie rather than the former one
-	peerUsesStaged bool            // a peer has presented a certificate for the staged cookie
-	retired        []retiredCookie // oldest first
+	accepted       []*credential.Certificate // the primary, then the secondary if any; never modified in place
+	staged         bool                      // the secondary is the next cookie rather than the former one
+	peerUsesStaged bool                      // a peer has presented a certificate for the staged cookie
+	retired        []retiredCookie           // oldest first
 	conns          map[*inboundConn]struct{}
 }
 
 // A retiredCookie is a former primary that is no longer accepted. Its certificate is kept so that this node can still
 // authenticate itself to outdated nodes and tell them why they are refused.
 type retiredCookie struct {
-	*Certificate
+	*credential.Certificate
 	retirement Retirement
 }
 
 // NewRing returns a Ring for the node id with keys as its primary. It passes random to [Keys.Certify] whenever it
 // issues a certificate.
-func NewRing(keys *Keys, id Identity, random io.Reader) (*Ring, error) {
+func NewRing(keys *Keys, id credential.Identity, random io.Reader) (*Ring, error) {
 	c, err := keys.Certify(id, random)
 	if err != nil {
 		return nil, err
@@ -48,7 +49,7 @@ func NewRing(keys *Keys, id Identity, random io.Reader) (*Ring, error) {
 	return &Ring{
 		id:       id,
 		random:   random,
-		accepted: []*Certificate{c},
+		accepted: []*credential.Certificate{c},
 		ahead:    make(chan struct{}, 1),
 		conns:    make(map[*inboundConn]struct{}),
 	}, nil
@@ -110,7 +111,7 @@ func (r *Ring) Stage(keys *Keys) error {
 		return fmt.Errorf("%w: it is the one in use already", ErrInvalid)
 	}
 	r.retired = slices.DeleteFunc(r.retired, func(old retiredCookie) bool { return old.Keys().Fingerprint() == keys.Fingerprint() })
-	r.accepted = []*Certificate{r.accepted[0], next}
+	r.accepted = []*credential.Certificate{r.accepted[0], next}
 	r.staged = true
 	r.peerUsesStaged = false
 	return nil
@@ -124,7 +125,7 @@ func (r *Ring) Use(fingerprint string) bool {
 	if !r.staged || !r.isSecondary(fingerprint) {
 		return false
 	}
-	r.accepted = []*Certificate{r.accepted[1], r.accepted[0]}
+	r.accepted = []*credential.Certificate{r.accepted[1], r.accepted[0]}
 	r.staged = false
 	return true
 }
@@ -163,7 +164,7 @@ func (r *Ring) Seen() (keys *Keys, ok bool) {
 
 // recordHandshake notes that a peer has presented a certificate for c's cookie, and reports whether the ring still
 // accepts that cookie. conn is nil for an outbound connection.
-func (r *Ring) recordHandshake(c *Certificate, conn net.Conn) (accepted bool) {
+func (r *Ring) recordHandshake(c *credential.Certificate, conn net.Conn) (accepted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if conn, ok := conn.(*inboundConn); ok {

@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"log"
 	"log/slog"
@@ -20,6 +21,7 @@ type Config struct {
 	Key         []byte        // 32-byte gossip encryption key
 	Profile     Profile       // defaults to Laptop
 	Gossip      time.Duration // gossip interval; 0 means the Profile's default
+	PushPull    time.Duration // push/pull interval; 0 means the Profile's default
 	Transport   Transport     // owned and shut down by the Agent
 	Log         *slog.Logger
 
@@ -53,12 +55,6 @@ const (
 	checksumSize = 5
 )
 
-// A pushPullTuner is a simulated network that overrides the profile's push/pull interval, to provoke races in tests.
-// A field in Config would become part of the public API.
-type pushPullTuner interface {
-	PushPullInterval() time.Duration
-}
-
 func (c Config) serf() *serf.Config {
 	ml := memberlist.DefaultLANConfig()
 	conf := serf.DefaultConfig()
@@ -83,14 +79,8 @@ func (c Config) serf() *serf.Config {
 		ml.TCPTimeout = 2 * time.Second
 		ml.PushPullInterval = time.Minute
 	}
-	if c.Gossip > 0 {
-		ml.GossipInterval = c.Gossip
-	}
-	if mux, ok := c.Transport.(*Mux); ok {
-		if tuner, ok := mux.Transport.(pushPullTuner); ok {
-			ml.PushPullInterval = tuner.PushPullInterval()
-		}
-	}
+	ml.GossipInterval = cmp.Or(c.Gossip, ml.GossipInterval)
+	ml.PushPullInterval = cmp.Or(c.PushPull, ml.PushPullInterval)
 	ml.SuspicionMaxTimeoutMult = 2
 	// Let a restarted pod reclaim its name from a new address right away. The join handshake has already checked the name.
 	ml.DeadNodeReclaimTime = time.Millisecond

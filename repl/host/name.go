@@ -16,6 +16,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/core/credential"
 	"parking/node/core/join"
 	"parking/node/core/peer"
 	"parking/node/core/wait"
@@ -148,7 +149,7 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 		}
 		cluster = discover.ID{Cluster: s.Cluster, Fingerprint: keys.Fingerprint()}
 		n.Certify = func(h lot.Host) (peer.Credentials, error) {
-			identity := cookie.Identity{Cluster: s.Cluster, Name: h.Node, Incarnation: h.Incarnation}
+			identity := credential.Identity{Cluster: s.Cluster, Name: h.Node, Incarnation: h.Incarnation}
 			return cookie.NewRing(keys, identity, cryptorand.Reader)
 		}
 		n.Taken = append(n.Taken, discover.Unregistered(dir, cluster)...)

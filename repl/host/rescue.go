@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 
-	"parking/node/core"
 	"parking/node/core/lifecycle"
 	"parking/repl"
 	"parking/repl/settings"
@@ -30,7 +29,7 @@ const (
 // after the node has left, so that it doesn't delay failover.
 func (h *Node) Rescue() (line string) {
 	vehicles := h.Spaces().Taken
-	hasHandedOver := core.HasHandedOver(h.Node.Node)
+	hasHandedOver := h.HasHandedOver()
 	if h.data != nil || vehicles == 0 {
 		return ""
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"parking/node"
-	"parking/node/core/join"
 	"parking/node/discover"
 	"parking/node/member"
 	"parking/repl/settings"
@@ -17,7 +16,7 @@ import (
 func (h *Node) CheckLot(ctx context.Context) error {
 	s := h.settings
 	if s.HasCommand() && len(s.Join) > 0 {
-		return join.AwaitPeer(ctx, h.Joiner)
+		return h.Joiner.AwaitPeer(ctx)
 	}
 	if !needsCompany(s) || h.hasLot {
 		return nil

@@ -8,12 +8,14 @@
 package wireconnect
 
 import (
-	connect "connectrpc.com/connect"
 	context "context"
 	errors "errors"
 	http "net/http"
-	wire "parking/lot/wire"
 	strings "strings"
+
+	connect "connectrpc.com/connect"
+
+	wire "parking/lot/wire"
 )
 
 // This is a compile-time assertion to ensure that this generated file and the connect package are

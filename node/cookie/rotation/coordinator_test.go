@@ -20,6 +20,7 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/cookie"
 	"parking/node/core/cluster"
+	"parking/node/core/credential"
 	"parking/node/event"
 	"parking/node/member"
 )
@@ -27,7 +28,7 @@ import (
 // quickKeys is a fast stand-in for cookie.Derive.
 func quickKeys(text string) (*cookie.Keys, error) {
 	secret := sha256.Sum256([]byte(text))
-	return cookie.FromSecret(secret[:])
+	return credential.FromSecret(secret[:])
 }
 
 type fakeStore struct {
@@ -66,7 +67,7 @@ func startControllers(t *testing.T, names ...string) (nodes []*Controller, store
 		if err != nil {
 			t.Fatal(err)
 		}
-		ring, err := cookie.NewRing(keys, cookie.Identity{Cluster: "parking", Name: name}, rand.Reader)
+		ring, err := cookie.NewRing(keys, credential.Identity{Cluster: "parking", Name: name}, rand.Reader)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parking/node/cookie"
+	"parking/node/core/credential"
 	"parking/node/lab/testkit"
 )
 
@@ -41,7 +42,7 @@ type fakeNode struct {
 // newFakeNode returns a node whose cookie is "a".
 func newFakeNode(t *testing.T) *fakeNode {
 	t.Helper()
-	ring, err := cookie.NewRing(testKeys["a"], cookie.Identity{Cluster: "parking", Name: "larry"}, cryptorand.Reader)
+	ring, err := cookie.NewRing(testKeys["a"], credential.Identity{Cluster: "parking", Name: "larry"}, cryptorand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -102,7 +102,7 @@ func (j *Joiner) updateDepartures(departures map[string]*departure) {
 }
 
 // ExpectRedial tells j that an earlier process of this node had members on other machines. Call it before Start.
-func ExpectRedial(j *Joiner) { j.expectsRedial = true }
+func (j *Joiner) ExpectRedial() { j.expectsRedial = true }
 
 // awaitRedial gives those members time to dial a first node that has restarted empty, and joins the first that does. Otherwise
 // the node would answer for an empty lot, and a rolling restart would move on. An error is a refusal.

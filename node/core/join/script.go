@@ -16,17 +16,17 @@ import (
 )
 
 // RequirePeer makes Start fail if no other node answers at any address in Join, and isRequired returns true at that point.
-// Call it before Start. If the requirement can arise later, also call [AwaitPeer].
-func RequirePeer(j *Joiner, isRequired func() bool) { j.requiresPeer = isRequired }
+// Call it before Start. If the requirement can arise later, also call [Joiner.AwaitPeer].
+func (j *Joiner) RequirePeer(isRequired func() bool) { j.requiresPeer = isRequired }
 
-// mayLackPeer reports whether Start or [AwaitPeer] may yet fail because of [RequirePeer].
+// mayLackPeer reports whether Start or [Joiner.AwaitPeer] may yet fail because of [Joiner.RequirePeer].
 func (j *Joiner) mayLackPeer() bool {
 	return len(j.Join) > 0 && j.requiresPeer() && !j.hasPeer.Load() && !j.search.checkAnswered()
 }
 
 // AwaitPeer returns an error unless another node has answered at an address in Join, or does so in the search's
 // next round. Call it once the node is ready.
-func AwaitPeer(ctx context.Context, j *Joiner) error {
+func (j *Joiner) AwaitPeer(ctx context.Context) error {
 	if j.joinErr == nil {
 		return nil
 	}

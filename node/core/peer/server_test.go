@@ -22,13 +22,14 @@ import (
 
 	"parking/lot/wire"
 	"parking/node/cookie"
+	"parking/node/core/credential"
 )
 
 // Every handler must see the caller's identity, whether it serves an RPC, a Lane or plain HTTP.
 func TestHandlersKnowCaller(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		for incarnation := range uint64(3) {
-			want := cookie.Identity{Cluster: "parking", Name: "larry", Incarnation: incarnation}
+			want := credential.Identity{Cluster: "parking", Name: "larry", Incarnation: incarnation}
 			count := 0
 			check := func(ctx context.Context) error {
 				if count++; Caller(ctx) != want {
@@ -71,7 +72,7 @@ func TestHandlersKnowCaller(t *testing.T) {
 		if refused := s.takeRefused(); len(refused) > 0 {
 			t.Errorf("the server refused %q", refused)
 		}
-		if id := Caller(t.Context()); id != (cookie.Identity{}) {
+		if id := Caller(t.Context()); id != (credential.Identity{}) {
 			t.Errorf("without a request, the caller is %v", id)
 		}
 	})
@@ -215,7 +216,7 @@ func TestLanesWithFaults(t *testing.T) {
 func TestServerRefusesStrangers(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		ring := func(secret, name string) *cookie.Ring {
-			r, err := cookie.NewRing(testKeys(t, secret), cookie.Identity{Cluster: "parking", Name: name, Incarnation: 1}, rand.Reader)
+			r, err := cookie.NewRing(testKeys(t, secret), credential.Identity{Cluster: "parking", Name: name, Incarnation: 1}, rand.Reader)
 			if err != nil {
 				t.Fatal(err)
 			}

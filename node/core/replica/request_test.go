@@ -234,15 +234,18 @@ func TestRequestsWaitForAcks(t *testing.T) {
 		found(l, 1, 100)
 		have, asked := 0, 0
 		var pushed []crdt.Mutation
-		l.Replicate(func(ms []crdt.Mutation, _ int) { pushed = append(pushed, ms...) }, func(ctx context.Context, ms []crdt.Mutation, nodes int) int {
-			asked = nodes
-			if !slices.EqualFunc(ms, pushed, func(a, b crdt.Mutation) bool { return a.Dot == b.Dot }) {
-				t.Errorf("the other nodes must confirm %v, but got %v", ms, pushed)
-			}
-			if have < nodes {
-				<-ctx.Done()
-			}
-			return have
+		l.Connect(testkit.Pusher[crdt.Mutation]{
+			OnPush: func(ms []crdt.Mutation) { pushed = append(pushed, ms...) },
+			OnConfirm: func(ctx context.Context, ms []crdt.Mutation, nodes int) int {
+				asked = nodes
+				if !slices.EqualFunc(ms, pushed, func(a, b crdt.Mutation) bool { return a.Dot == b.Dot }) {
+					t.Errorf("the other nodes must confirm %v, but got %v", ms, pushed)
+				}
+				if have < nodes {
+					<-ctx.Done()
+				}
+				return have
+			},
 		})
 		taken := 0
 		for _, c := range []struct {

@@ -83,14 +83,14 @@ func TestHandOver(t *testing.T) {
 			n.enter(fmt.Sprint("LAST ", i), 5)
 			time.Sleep(time.Second)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			if n.HandOver(ctx) {
+			if isSafe, _ := n.HandOver(ctx); isSafe {
 				t.Errorf("%s has handed its changes over, although each message gets lost", n.name)
 			}
 			cancel()
 			m.lose(nil)
 			ctx, cancel = context.WithTimeout(t.Context(), time.Minute)
 			began, isLast := time.Now(), i == len(m.nodes)-1
-			if got := n.HandOver(ctx); got == isLast || time.Since(began) > time.Second {
+			if got, _ := n.HandOver(ctx); got == isLast || time.Since(began) > time.Second {
 				t.Errorf("%s has handed its changes over: %v, after %v", n.name, got, time.Since(began))
 			}
 			cancel()
@@ -114,7 +114,7 @@ func TestAllNodesLeave(t *testing.T) {
 			all.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				if n.HandOver(ctx) {
+				if isSafe, _ := n.HandOver(ctx); isSafe {
 					t.Errorf("%s has handed its changes over to a node that leaves", n.name)
 				}
 			})

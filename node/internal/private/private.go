@@ -1,18 +1,17 @@
-// Package private gives node/clustertest hooks into package node without adding them to the public API.
+// Package private holds the settings that only parking's own tests change.
 package private
 
-import "parking/node/cookie"
+import (
+	"time"
 
-// DeriveKeys derives keys during a cookie rotation. Tests substitute a caching version because [cookie.Derive] is
-// deliberately slow.
-var DeriveKeys = cookie.Derive
+	"parking/node/cookie"
+)
 
-// Sizes holds limits that tests lower to reach them quickly. Zero means the default.
-type Sizes struct {
-	Log     int // see core.Config.LogSize
-	Segment int // see disk.Config.SegmentSize
+// Tuning lets tests reach limits and races quickly. A zero field means the default.
+type Tuning struct {
+	LogSize     int           // see core.Config.LogSize
+	SegmentSize int           // see disk.Config.SegmentSize
+	PushPull    time.Duration // see member.Config.PushPull
+	// DeriveKeys replaces [cookie.Derive], which is deliberately slow, during a cookie rotation.
+	DeriveKeys func(text string) (*cookie.Keys, error)
 }
-
-// SizesOf returns the unexported Sizes in a *node.Config. Package node sets it during initialisation. The parameter has
-// type any to avoid an import cycle.
-var SizesOf func(config any) *Sizes

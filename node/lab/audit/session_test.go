@@ -19,6 +19,7 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/cookie"
 	"parking/node/core/cluster"
+	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/core/replica"
 	"parking/node/event"
@@ -94,7 +95,7 @@ func (c calls) Testify(ctx context.Context, req *connect.Request[wire.TestifyReq
 
 // newSession starts count nodes, named n1, n2 and so on, and divides 12 gates among them.
 func newSession(t *testing.T, kind string, count int) *session {
-	keys, err := cookie.FromSecret([]byte(strings.Repeat("k", cookie.SecretSize)))
+	keys, err := credential.FromSecret([]byte(strings.Repeat("k", credential.SecretSize)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +117,7 @@ func (s *session) start(name string) *node {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	certificate, err := s.keys.Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: self.Incarnation}, rand.Reader)
+	certificate, err := s.keys.Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: self.Incarnation}, rand.Reader)
 	if err != nil {
 		s.t.Fatal(err)
 	}

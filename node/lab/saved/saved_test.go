@@ -12,6 +12,7 @@ import (
 	"parking/lot/crdt"
 	"parking/node/core/replica"
 	"parking/node/event"
+	"parking/node/lab/testkit"
 )
 
 func newLedger(name string) *replica.Store {
@@ -109,14 +110,14 @@ func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	for count, isConfirmed := range map[int]bool{10: false, changesPerWait: false, 2 * changesPerWait: true} {
 		synctest.Test(t, func(t *testing.T) {
 			larry, fetched := newLedger("larry"), time.After(5*time.Second)
-			larry.Replicate(nil, func(ctx context.Context, _ []crdt.Mutation, _ int) int {
+			larry.Connect(testkit.Pusher[crdt.Mutation]{OnConfirm: func(ctx context.Context, _ []crdt.Mutation, _ int) int {
 				select {
 				case <-fetched:
 					return 1
 				case <-ctx.Done():
 					return 0
 				}
-			})
+			}})
 			if err := AwaitAcks(t.Context(), larry, make([]crdt.Mutation, count), 1); (err == nil) != isConfirmed {
 				t.Errorf("with %d changes: %v", count, err)
 			}
@@ -133,7 +134,7 @@ func TestLoadedChangesAreNumbered(t *testing.T) {
 	}
 	larry := newLedger("larry")
 	var pushed []crdt.Mutation
-	larry.Replicate(func(ms []crdt.Mutation, _ int) { pushed = append(pushed, ms...) }, nil)
+	larry.Connect(testkit.Pusher[crdt.Mutation]{OnPush: func(ms []crdt.Mutation) { pushed = append(pushed, ms...) }})
 	loaded := Load(larry, saved)
 	if !reflect.DeepEqual(pushed, loaded) {
 		t.Errorf("larry has sent %d of %d loaded changes to other nodes", len(pushed), len(loaded))

@@ -13,6 +13,7 @@ import (
 
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/core/credential"
 	"parking/node/lab/simnet"
 	"parking/node/lab/testkit"
 )
@@ -50,7 +51,7 @@ var Keys = sync.OnceValue(func() *cookie.Keys { return KeysOf("k") })
 
 // KeysOf returns fixed keys for a letter, skipping the slow derivation from a cookie.
 func KeysOf(letter string) *cookie.Keys {
-	keys, err := cookie.FromSecret([]byte(strings.Repeat(letter, cookie.SecretSize)))
+	keys, err := credential.FromSecret([]byte(strings.Repeat(letter, credential.SecretSize)))
 	if err != nil {
 		panic(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"parking/lot/crdt"
 	"parking/node/core/replica"
 	"parking/node/event"
+	"parking/node/lab/testkit"
 )
 
 // Each iteration records one local change and merges one remote change. cpu-ns/op is the CPU time of the whole process,
@@ -21,7 +22,7 @@ func BenchmarkChanges(b *testing.B) {
 		b.Run(fmt.Sprintf("watched=%v", isWatched), func(b *testing.B) {
 			n, other := newTestNode("larry"), newTestNode("gary")
 			var arriving []crdt.Mutation
-			other.Ledger.Replicate(func(ms []crdt.Mutation, _ int) { arriving = ms }, nil)
+			other.Ledger.Connect(testkit.Pusher[crdt.Mutation]{OnPush: func(ms []crdt.Mutation) { arriving = ms }})
 			ctx, cancel := context.WithCancel(b.Context())
 			defer cancel()
 			if isWatched {

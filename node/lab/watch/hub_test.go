@@ -397,7 +397,7 @@ func TestHubRejectsNonsense(t *testing.T) {
 		} {
 			source := silentSource("gary")
 			source.Host.Incarnation += uint64(i)
-			source.Events = func(ctx context.Context, receive func([]*Event, time.Time) error) error {
+			source.Events = func(ctx context.Context, withDetails bool, receive func([]*Event, time.Time) error) error {
 				for _, text := range []string{snapshot, line} {
 					events, err := decode([]byte(text))
 					if err == nil {
@@ -496,11 +496,11 @@ func TestDeathIsDatedToTheBreak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, stop := newTestNode("gary").source()
 		follow, isDead, asked := source.Events, source.Dead, 0
-		source.Events = func(ctx context.Context, receive func([]*Event, time.Time) error) error {
+		source.Events = func(ctx context.Context, withDetails bool, receive func([]*Event, time.Time) error) error {
 			if isDead() {
 				return context.Canceled
 			}
-			return follow(ctx, receive)
+			return follow(ctx, withDetails, receive)
 		}
 		source.Dead = func() bool { asked++; return isDead() && asked > 1 }
 		h := newTestHub(t, source)

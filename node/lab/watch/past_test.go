@@ -41,13 +41,13 @@ func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 		ledgers, logs = append(ledgers, replica.New(host, 1, time.Now, bus)), append(logs, log)
 	}
 	for i, l := range ledgers {
-		l.Replicate(func(ms []crdt.Mutation, _ int) {
+		l.Connect(testkit.Pusher[crdt.Mutation]{OnPush: func(ms []crdt.Mutation) {
 			for j, other := range ledgers {
 				if j != i {
 					_ = other.Merge(ms, replica.Delivery{Way: event.Gossip})
 				}
 			}
-		}, nil)
+		}})
 	}
 	if _, err := ledgers[0].Record(b.Context(), lot.Request{Settings: []lot.Setting{{Name: "gates", Value: 4, Initial: true}}}); err != nil {
 		b.Fatal(err)

@@ -60,9 +60,9 @@ func TestHubHangsUp(t *testing.T) {
 		follow := larry.Events
 		var calls atomic.Int32
 		var hangs atomic.Bool
-		larry.Events = func(ctx context.Context, receive func([]*Event, time.Time) error) error {
+		larry.Events = func(ctx context.Context, withDetails bool, receive func([]*Event, time.Time) error) error {
 			calls.Add(1)
-			return follow(ctx, func(events []*Event, now time.Time) error {
+			return follow(ctx, withDetails, func(events []*Event, now time.Time) error {
 				if hangs.Load() {
 					<-ctx.Done()
 					return ctx.Err()
