@@ -1,52 +1,61 @@
 package clustertest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"parking/lot"
+	"parking/node/lab/verdict"
 )
 
-// Emoji from Unicode 15 and 16. Releases that were built with Go 1.26 know only the first.
 const (
-	sharedPlate lot.Plate = "A\U0001FAE8"
-	newerPlate  lot.Plate = "A\U0001FAE9"
+	recentPlate lot.Plate = "A\U0001FAEA" // an emoji from Unicode 17
+	futurePlate lot.Plate = "A\U0004ABCD" // unassigned, so it stands for a character that only a later Go knows
 )
 
-// An earlier release drops a change if it doesn't know a character of the plate, so such a plate must not get in.
-func TestPlateFromNewerUnicodeIsRefused(t *testing.T) {
+func TestNewPlateMustBePrintable(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
 		larry := d.cluster("larry", "gary")[0]
 
-		_, tracking := larry.TrackEntry(t.Context(), newerPlate, 1)
-		entering := larry.Enter(t.Context(), 1, newerPlate)
-		exiting := larry.Exit(t.Context(), 1, newerPlate)
+		_, tracking := larry.TrackEntry(t.Context(), futurePlate, 1)
+		entering := larry.Enter(t.Context(), 1, futurePlate)
+		_, loading := larry.Load(t.Context(), []lot.Vehicle{{Plate: futurePlate, Gate: 1, Node: "harry", Since: time.Now()}}, 100, 4)
+		mustEnter(t, larry, recentPlate)
 
-		for call, err := range map[string]error{"TrackEntry": tracking, "Enter": entering, "Exit": exiting} {
+		for call, err := range map[string]error{"TrackEntry": tracking, "Enter": entering, "Load": loading} {
 			if lot.CodeOf(err) != lot.Usage {
-				t.Errorf("%s with the plate %+q: got %v, want a usage error", call, newerPlate, err)
+				t.Errorf("%s with the plate %+q: got %v, want a usage error", call, futurePlate, err)
 			}
 		}
-		mustEnter(t, larry, sharedPlate)
 		wantVehicles(t, larry, 1)
 	})
 }
 
-// An earlier release that was built with Go 1.27 accepted newer characters. Its vehicles must still load, replicate and leave.
-func TestStoredPlateFromNewerUnicodeCanLeave(t *testing.T) {
+// A vehicle that entered at a node built with a later Go must replicate, survive a restart, satisfy the verdict and leave
+// through another node's gate.
+func TestPlateFromLaterGoIsKept(t *testing.T) {
 	inLabWithEachLedger(t, func(t *testing.T, d *disks, _ string) {
-		nodes := d.cluster("larry", "gary")
-		larry, gary := nodes[0], nodes[1]
-		saved := lot.Vehicle{Plate: newerPlate, Gate: 1, Node: "harry", Since: time.Now()}
+		larry := d.cluster("larry", "gary")[0]
+		entry := lot.Request{Movements: []lot.Movement{{Plate: futurePlate, Gate: 1}}}
 
-		if _, err := larry.Load(t.Context(), []lot.Vehicle{saved}, 100, 4); err != nil {
-			t.Fatalf("loading the plate %+q: got %v, want no error", newerPlate, err)
+		if _, err := larry.Ledger.Record(t.Context(), entry); err != nil { // bypasses the check on new plates
+			t.Fatalf("recording the plate %+q: got %v, want no error", futurePlate, err)
 		}
 		d.settled(10 * time.Second)
-		wantVehicles(t, gary, 1)
+		d.leave("gary")
+		gary := d.start("gary")
+		d.settled(10 * time.Second)
 
-		if err := gary.Exit(t.Context(), 1, newerPlate); err != nil {
-			t.Errorf("letting the plate %+q out: got %v, want no error", newerPlate, err)
+		wantVehicles(t, gary, 1)
+		if r, err := gary.Verdict(t.Context()); err != nil || r.Outcome != verdict.Kept {
+			t.Errorf("verdict: got %v, %v, want kept", r.Outcome, err)
+		}
+		if runs := larry.RunsHere(); !slices.Contains(runs, 1) {
+			t.Fatalf("after gary's restart, larry runs gates %v, want gate 1 among them", runs)
+		}
+		if err := gary.Exit(t.Context(), 1, futurePlate); err != nil {
+			t.Errorf("letting the plate %+q out: got %v, want no error", futurePlate, err)
 		}
 		wantVehicles(t, gary, 0)
 	})
