@@ -4,5 +4,6 @@ package wire
 
 //go:generate sh ../../scripts/tools/generate
 
-// Schema is the protocol version sent in handshakes and pulls.
-const Schema = 1
+// Schema is the protocol version. Both sides of a handshake send it, and each refuses a peer that is more than one behind.
+// So raise it, at most once per release, before deleting anything that the release before the last one needs.
+const Schema = 2

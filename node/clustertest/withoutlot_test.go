@@ -133,7 +133,7 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	})
 }
 
-// While ben waits for the unresponsive ann, cay sends it an empty lot, as a version 0.4.0 node would. ben must still
+// While ben waits for the unresponsive ann, cay sends it an empty lot, as if it didn't know of ann. ben must still
 // report IsCutOff, or "save" could overwrite a good file with that empty lot.
 func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {

@@ -40,7 +40,7 @@ func Protect(dir string) (removed fs.FileMode) {
 
 // reserveSubdirs creates the subdirectories before another user can, if dir is writable by others, like /tmp or a
 // Kubernetes emptyDir. It returns an error if one of them looks planted. The nodes' own files are private, and stay
-// directly in dir, where older releases look for them.
+// directly in dir, where 0.8.0 looks for them.
 func reserveSubdirs(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {

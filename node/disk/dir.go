@@ -20,8 +20,8 @@ import (
 // mappedSize is how much of each segment is memory-mapped. Writes beyond it fall back to system calls.
 const mappedSize = 1 << 30
 
-// lockFile is flocked in addition to the directory itself. Older releases lock only the directory, but NFS doesn't
-// forward directory locks to the server. It has to be a separate, empty file because a lock on CIFS also blocks reads.
+// lockFile is flocked in addition to the directory itself, because NFS doesn't forward directory locks to the server. It
+// has to be a separate, empty file because a lock on CIFS also blocks reads.
 const lockFile = "lock"
 
 // A Dir is an [FS] backed by a real directory. It uses flock to keep other processes out.

@@ -48,7 +48,7 @@ func (c *comparer) AckPayload() []byte { return binary.BigEndian.AppendUint32(ni
 func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, payload []byte) {
 	own := c.hash()
 	if len(payload) != 4 {
-		return // older versions send no hash
+		return // not a hash
 	}
 	if binary.BigEndian.Uint32(payload) == own {
 		return

@@ -117,7 +117,7 @@ func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
 func (j *Joiner) checkAddress(ctx context.Context, name, advertised, from string) (refusal string, err error) {
 	addr, err := netip.ParseAddrPort(advertised)
 	if err != nil {
-		return "", nil // older versions don't send their address
+		return "", nil // there is nothing to check, and we never dial such an address
 	}
 	observed := addr.Addr()
 	if a, err := netip.ParseAddrPort(from); err == nil {

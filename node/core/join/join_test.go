@@ -192,6 +192,40 @@ func TestHello(t *testing.T) {
 	})
 }
 
+// Whichever side dials, the newer node must refuse a peer that is more than one schema behind, and accept any other.
+func TestSchemaCheck(t *testing.T) {
+	for name, c := range map[string]struct {
+		larry, gary uint32
+		want        string
+	}{
+		"same schema":            {2, 2, ""},
+		"caller one behind":      {3, 2, ""},
+		"callee one behind":      {2, 3, ""},
+		"caller two behind":      {4, 2, "gary's version of parking is too old to work with larry's"},
+		"callee two behind":      {2, 4, "larry's version of parking is too old to work with gary's"},
+		"missing and one behind": {0, 2, ""},
+		"missing and two behind": {0, 3, "larry's version of parking is too old to work with gary's"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				larry := l.found("larry", 1)
+				gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
+				larry.schema = c.larry
+				gary.schema = c.gary
+
+				err := gary.join()
+
+				if c.want == "" && err != nil {
+					l.t.Errorf("joining schema %d with schema %d: got %v, want no error", c.larry, c.gary, err)
+				}
+				if c.want != "" && (!isFinalRefusal(err) || !strings.Contains(err.Error(), c.want)) {
+					l.t.Errorf("joining schema %d with schema %d: got %v, want a refusal that says %q", c.larry, c.gary, err, c.want)
+				}
+			})
+		})
+	}
+}
+
 // A node that restarts at a new address must be able to reclaim its name once the previous process stops responding.
 func TestMovedNodeGetsItsName(t *testing.T) {
 	inLab(t, func(l *lab) {

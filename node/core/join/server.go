@@ -22,9 +22,9 @@ import (
 // A Server is the receiving side of the handshake and the census. It also arbitrates name conflicts.
 type Server struct{ Joiner *Joiner }
 
-// Hello decides whether the caller may join. The caller must use the same type of ledger, have a name that no other
-// live member has, and advertise an address that the members can reach. A refusal is part of the reply; an error means
-// that this node can't decide yet.
+// Hello decides whether the caller may join. The caller must have a recent schema, use the same type of ledger, have a
+// name that no other live member has, and advertise an address that the members can reach. A refusal is part of the
+// reply; an error means that this node can't decide yet.
 func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	j := s.Joiner
 	if j.mayLackPeer() { // the caller may be a script too, whose --join address this one has taken
@@ -34,6 +34,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	addr := req.Msg.GetAddr()
 	digest := j.Replica.Digest()
 	reply := &wire.HelloReply{
+		Schema:      j.schema,
 		Node:        j.Self.Node,
 		Incarnation: j.Self.Incarnation,
 		Addr:        j.Addr.String(),
@@ -47,6 +48,9 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	answer := func(refusal string) (*connect.Response[wire.HelloReply], error) {
 		reply.Refusal = refusal
 		return connect.NewResponse(reply), nil
+	}
+	if why := j.checkSchema(caller.Node, req.Msg.GetSchema()); why != "" {
+		return answer(why)
 	}
 	if by := j.Rotating(); by != "" && !reply.GetListed() { // a newcomer might hold the outgoing cookie
 		reply.Passing = true

@@ -42,7 +42,7 @@ const (
 	Member      // Host's status changed to Text; also carries extensions such as [InSync]
 	Ended       // this process is exiting for the reason in Text
 	// Present states that a replica holds Plate because of Host's change First. Package verdict uses it to store
-	// replicas compactly. It must not be written to a log, which older releases would then treat as damaged.
+	// replicas compactly. It must not be written to a log, which readers would then treat as damaged.
 	Present
 )
 
@@ -62,7 +62,6 @@ func Made(c *lot.Change) Record {
 }
 
 // A process with a data directory starts its history with a [Member] record about itself, with one of these texts.
-// Older releases ignore the record.
 const (
 	CreatedData   = "created its data"
 	RecoveredData = "recovered its data"
@@ -84,11 +83,11 @@ const InSync = extensionPrefix + "in sync"
 // is the text of a [Member] record about the recording process.
 const HealedAt = extensionPrefix + "healed %d at %s"
 
-// extensionPrefix lets Member records carry new kinds of information. Older releases reject an unknown Kind as damage,
-// but draw no conclusions from a status with this prefix.
+// extensionPrefix lets Member records carry new kinds of information. 0.8.0 rejects an unknown Kind as damage, but
+// draws no conclusions from a status with this prefix.
 const extensionPrefix = "alive, "
 
-// A fault's shape says what the fault does, whatever its description says. Since 0.7.0, a process records it when it
+// A fault's shape says what the fault does, whatever its description says. A process records it when it
 // learns of the fault, unless some links have already healed. A shape is a header followed by COUNT items, each in a
 // [Member] record about the process itself:
 //

@@ -216,7 +216,7 @@ func (t *teller) writeRepair(prompt *process, command string, repair func()) {
 }
 
 // endFault clears whatever remains of a fault that ended without a recorded "heal": it expired, was ended by "resume",
-// or was healed on an older release.
+// or was healed at a node whose history doesn't say so.
 func (t *teller) endFault(r *record) {
 	if p := t.pauses[r.First]; p != nil {
 		delete(t.pauses, r.First)

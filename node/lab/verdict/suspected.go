@@ -43,8 +43,8 @@ func (s *session) suspectFault(from, to time.Time, what string) {
 	s.suspectedFaults = append(s.suspectedFaults, period{from, latest(from, to), what})
 }
 
-// suspectDegradation adds the periods when p reported itself degraded; see [history.Hindered]. Older releases don't
-// record this, so under Raft their whole lifetime is suspect.
+// suspectDegradation adds the periods when p reported itself degraded; see [history.Hindered]. Under Raft, a process
+// starts out degraded.
 func (s *session) suspectDegradation(p *process) {
 	what := p.Node + " was still joining"
 	since := p.history.From

@@ -317,7 +317,7 @@ func TestHubHearsNodeAgain(t *testing.T) {
 	})
 }
 
-// A node running an old version of parking can't stream events. The hub must try it only once, but still notice its death.
+// A bare core.Node can't stream events. The hub must try it only once, but still notice its death.
 func TestHubMeetsOldVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var attempts atomic.Int32

@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// Parse infers a fault's shape from its description. It is the fallback for old nodes and their histories.
+// Parse infers a fault's shape from its description. It is the fallback for faults that have no recorded shape.
 func Parse(description string) Shape {
 	if node, ok := strings.CutSuffix(description, history.Stalled); ok {
 		return Shape{Kind: Stall, Sides: [][]string{{node}}, IsParsed: true}

@@ -10,7 +10,7 @@ import (
 type Index map[uint64]Shape
 
 // NewIndex collects the valid shapes in histories. Every node records the same shape for a fault, so one copy serves
-// all histories, including those of old nodes.
+// all histories, including those that have none.
 func NewIndex(histories []history.History) Index {
 	index := make(Index)
 	for _, h := range histories {

@@ -2,8 +2,8 @@
 // rather than from the fault's description, which may be abbreviated, truncated or, in a Go program, free text.
 //
 // A node derives each fault's shape from its links (derive.go; start reading there) and stores it in its history
-// (record.go). Readers look it up by fault ID (read.go). Nodes older than 0.7.0 provide only the description, which
-// description.go parses as well as it can.
+// (record.go). Readers look it up by fault ID (read.go). Stalls, partly healed faults and some stored histories
+// have only the description, which description.go parses as well as it can.
 package shape
 
 import (

@@ -139,7 +139,7 @@ export class Consensus {
   /** Finds the entry whose requests a node has carried out, and records the changes that the entry has made. */
   carryOut(node, made) {
     const [{ dot, what, plate, gate }] = made, isWanted = want => want?.what === what && want.plate === plate && want.gate === gate;
-    // If a node before 0.6.0 has taken the page over, changes arrive ahead of their commit.
+    // Changes can arrive ahead of their commit.
     const candidates = [...this.committed.get(node) ?? [], ...this.uncommitted.get(node) ?? []];
     const entry = candidates.find(e => (e.dots[0] ?? dot) === dot && dot.startsWith(e.author + '/') && isWanted(e.wants[0]));
     if (entry?.dots.length === 0) entry.dots.push(...made.map(c => c.dot));
