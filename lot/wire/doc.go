@@ -5,5 +5,5 @@ package wire
 //go:generate sh ../../scripts/tools/generate
 
 // Schema is the protocol version. Both sides of a handshake send it, and each refuses a peer that is more than one behind.
-// So raise it, at most once per release, before deleting anything that the release before the last one needs.
+// Raise it once after each release, before deleting anything that only earlier releases need.
 const Schema = 2
