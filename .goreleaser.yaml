@@ -32,3 +32,4 @@ changelog:
   disable: true # CHANGELOG.md is written by hand
 release:
   draft: true # a maintainer checks the draft and publishes it
+  prerelease: auto # so that a tag such as v1.0.0-rc.1 doesn't become the latest release

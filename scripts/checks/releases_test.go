@@ -39,7 +39,10 @@ type release struct {
 		Algorithm    string
 	}
 	Changelog struct{ Disable bool }
-	Release   struct{ Draft bool }
+	Release   struct {
+		Draft      bool
+		Prerelease string
+	}
 }
 
 func TestReleases(t *testing.T) {
@@ -62,6 +65,9 @@ func TestReleases(t *testing.T) {
 	}
 	if !r.Archives[0].WrapInDirectory {
 		t.Error("an archive unpacks into the current directory, and may overwrite files there")
+	}
+	if r.Release.Prerelease != "auto" {
+		t.Errorf("release.prerelease is %q, want auto, so that release candidates are marked as such", r.Release.Prerelease)
 	}
 	hooks := []string{
 		"go run ./scripts/tools/archive", // must come first, because it empties the archive directory
