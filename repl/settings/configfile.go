@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"parking/repl/internal/spelling"
 )
@@ -55,7 +55,7 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 	if line, err := spelling.CheckLines(text); err != nil {
 		return nil, Usagef("%s, line %d: %v", path, line, err)
 	}
-	nodes, err := parseConfig(path, text)
+	nodes, err := parseConfig(path, migrate(text))
 	if err != nil {
 		return nil, err
 	}
@@ -116,23 +116,32 @@ func parseConfig(path string, text []byte) (settings map[string]yaml.Node, _ err
 	}
 }
 
-var yamlLine = regexp.MustCompile(`line (\d+)`)
-
 // configFileError turns a YAML error into a usage error that points to the offending line. The original message is
 // withheld because it may quote a secret.
 func configFileError(path string, text []byte, err error) error {
-	if strings.Contains(err.Error(), "control characters") {
-		return Usagef("%s contains control characters; save it as plain text", path)
+	line := 1
+	if problem, ok := errors.AsType[*yaml.LoadError](err); ok {
+		if problem.Stage == yaml.ReaderStage { // the encoding has been checked already
+			return Usagef("%s contains control characters; save it as plain text", path)
+		}
+		line = errorLine(problem)
 	}
-	line := "1" // the library omits the number for the first line
 	hint := ""
-	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
-		line = m[1]
-	}
 	if bytes.ContainsRune(text, '\u00a0') { // YAML doesn't treat a non-breaking space as whitespace
 		hint = " and replace non-breaking spaces with ordinary ones"
 	} else if spelling.HasQuotes(string(text)) {
 		hint = " and replace curly quotes with straight ones"
 	}
-	return Usagef("cannot parse %s as YAML with one NAME: VALUE per setting; check line %s%s", path, line, hint)
+	return Usagef("cannot parse %s as YAML with one NAME: VALUE per setting; check line %d%s", path, line, hint)
+}
+
+// errorLine returns the line to check. A missing colon, quote or bracket is only noticed further down, so it prefers
+// the line on which the token or list began.
+func errorLine(err *yaml.LoadError) int {
+	inToken := err.Stage == yaml.ScannerStage && err.ContextMark.Line > 1
+	inList := err.Stage == yaml.ParserStage && err.ContextMark.Column > 1
+	if inToken || inList {
+		return err.ContextMark.Line
+	}
+	return max(err.Mark.Line, 1)
 }

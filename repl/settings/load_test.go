@@ -78,23 +78,56 @@ func TestConfigurationFiles(t *testing.T) {
 	}
 }
 
+// YAML 1.2 forbids these forms, but users' files may contain them, and those must still open.
+func TestLenientYAML(t *testing.T) {
+	for name, c := range map[string]struct {
+		text string
+		want map[string]any
+	}{
+		"comment right after a quote":   {`cluster: "lots"# ours`, map[string]any{"cluster": "lots"}},
+		"comment right after a bracket": {`join: [1.2.3.4:5]# larry`, map[string]any{"join": []string{"1.2.3.4:5"}}},
+		"escaped single quote":          {`cookie: "it\'s"`, map[string]any{"cookie": "it's"}},
+		"several, after other letters": {
+			"# für uns\r\ncookie: \"ü\\'s\"# 1\r\ncluster: 'a'#2\r\n", map[string]any{"cookie": "ü's", "cluster": "a"},
+		},
+		"the same characters in a value": {`cookie: a"#\'-]`, map[string]any{"cookie": `a"#\'-]`}},
+		"bare hyphen in a list":          {`file: [-]`, map[string]any{"file": []string{"-"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got, err := settingsIn(t, c.text)
+
+			if err != nil {
+				t.Fatalf("loading %q: %v", c.text, err)
+			}
+			if !reflect.DeepEqual(got, c.want) {
+				t.Errorf("%q sets %v, want %v", c.text, got, c.want)
+			}
+		})
+	}
+}
+
 // The error must be one line that says what is wrong, and must never leak the cookie.
 func TestInvalidConfigurationFiles(t *testing.T) {
 	for text, want := range map[string]string{
-		"cookie: null\n":                      "the cookie is empty",
-		"cookie: ~\n":                         "the cookie is empty",
-		"cookie:\n":                           "the cookie is empty",
-		"cookie: !vault limozeen\n":           "cookie must be a value",
-		"cookie: limozeen\nspaces: 0x10\n":    `invalid value "0x10" for spaces: expected a whole number`,
-		"cookie: limozeen\nno-faults: yes\n":  `invalid value "yes" for no-faults: expected true or false`,
-		"gates: 4\n---\ncookie: limozeen\n":   "remove the --- above line 3",
-		"cookie: limozeen\nsname: sch\xf6n":   "line 2: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8",
-		"c\x00o\x00o\x00k\x00i\x00e\x00:\x00": "save the file as UTF-8",
-		"cookie: limozeen\ngates: 4\x1b[D\n":  "contains control characters; save it as plain text",
-		"colour:\n":                           `unknown setting "colour"`,
-		"```\ncookie: limozeen\n":             "check line 1",
-		"cookie: limozeen\nspaces:\u00a030\n": "check line 2 and replace non-breaking spaces",
-		"- limozeen\n":                        "check line 1",
+		"cookie: null\n":                        "the cookie is empty",
+		"cookie: ~\n":                           "the cookie is empty",
+		"cookie:\n":                             "the cookie is empty",
+		"cookie: !vault limozeen\n":             "cookie must be a value",
+		"cookie: limozeen\nspaces: 0x10\n":      `invalid value "0x10" for spaces: expected a whole number`,
+		"cookie: limozeen\nno-faults: yes\n":    `invalid value "yes" for no-faults: expected true or false`,
+		"gates: 4\n---\ncookie: limozeen\n":     "remove the --- above line 3",
+		"cookie: limozeen\nsname: sch\xf6n":     "line 2: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8",
+		"c\x00o\x00o\x00k\x00i\x00e\x00:\x00":   "save the file as UTF-8",
+		"cookie: limozeen\ngates: 4\x1b[D\n":    "contains control characters; save it as plain text",
+		"colour:\n":                             `unknown setting "colour"`,
+		"```\ncookie: limozeen\n":               "check line 1",
+		"cookie: limozeen\nspaces:\u00a030\n":   "check line 2 and replace non-breaking spaces",
+		"- limozeen\n":                          "check line 1",
+		"ack: 1\ncookie: \"limozeen\nui: off\n": "check line 2",
+		"ack: 1\njoin: [a:1\nui: off\n":         "check line 2",
+		"ack: 1\n\tui: off\n":                   "check line 2",
+		"# ours\nack: 1\n- limozeen\n":          "check line 3",
+		"ack: 1\ncookie: *limozeen\n":           "check line 2",
 	} {
 		_, err := settingsIn(t, text)
 		if err == nil {

@@ -13,7 +13,7 @@ import (
 
 	"parking/node/lab/testkit"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // release lists the settings that .goreleaser.yaml may contain. Unknown keys fail the test, to catch typos.

@@ -1,0 +1,38 @@
+package settings
+
+import (
+	"errors"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+)
+
+// maxRepairs limits the work that a file can cause, since each repair parses it again.
+const maxRepairs = 50
+
+// migrate rewrites the forms that 0.8.0 accepted in a settings file but YAML 1.2 forbids. Only the parser can tell them
+// from the same characters inside a value, so it goes by the positions of errors. Line numbers don't change.
+func migrate(text []byte) []byte {
+	for range maxRepairs {
+		var documents []yaml.Node
+		problem, ok := errors.AsType[*yaml.LoadError](yaml.Load(text, &documents, yaml.WithAllDocuments()))
+		if !ok || problem.Stage != yaml.ScannerStage {
+			break
+		}
+		runes := []rune(string(text))
+		at := min(problem.Mark.Index, len(runes))
+		before, rest := string(runes[:at]), string(runes[at:])
+		switch {
+		case strings.HasPrefix(rest, "#"): // cluster: "lots"# ours
+			rest = " " + rest
+		case strings.HasPrefix(rest, `\'`): // cookie: "it\'s"
+			rest = rest[1:]
+		case strings.HasPrefix(rest, "-]"), strings.HasPrefix(rest, "-,"): // file: [-]
+			rest = `"-"` + rest[1:]
+		default:
+			return text
+		}
+		text = []byte(before + rest)
+	}
+	return text
+}
