@@ -271,8 +271,8 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 	}
 	reply := &wire.CookieReply{
 		Result: peer.EncodeResult(err),
-		Source:  peer.ValidText(s.Rotations.cfg.Store.Source()),
-		Kept:    saveErr == nil,
+		Source: peer.ValidText(s.Rotations.cfg.Store.Source()),
+		Kept:   saveErr == nil,
 	}
 	if saveErr != nil {
 		reply.Why = peer.ValidText(saveErr.Error())
