@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/node"
@@ -111,7 +109,7 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeRes
 	defer cancel()
 	link := peer.NewLink(from.Mux, from.Credentials, to.Name(), to.host.Addr())
 	defer link.Close()
-	_, err := link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
+	_, err := link.Digest(ctx, &wire.DigestRequest{})
 	<-ctx.Done()
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/node"
@@ -443,14 +441,14 @@ func TestGateDoesNotWaitForCaller(t *testing.T) {
 		c := l.cluster("larry", "gary")
 		link := l.peerClient("mallory")(c[0].Addr())
 		defer link.Close()
-		r, err := link.Pass(t.Context(), connect.NewRequest(&wire.PassRequest{
+		r, err := link.Pass(t.Context(), &wire.PassRequest{
 			Gate: 1, Plate: "A", Version: &wire.Version{Rows: []*wire.Version_Row{{Replica: &wire.Replica{Node: "moe", Incarnation: 1}, Max: 9}}},
-		}))
+		})
 		switch {
 		case err != nil:
 			t.Errorf("Pass from a caller whose writes can't be pulled: got %v, want no error", err)
-		case r.Msg.GetResult().GetCode() != "":
-			t.Errorf("Pass from a caller whose writes can't be pulled: got verdict %v, want the vehicle admitted", r.Msg.GetResult())
+		case r.GetResult().GetCode() != "":
+			t.Errorf("Pass from a caller whose writes can't be pulled: got verdict %v, want the vehicle admitted", r.GetResult())
 		case !c[0].has("A"):
 			t.Error("the gate admitted A, but larry doesn't have it; want it in the lot")
 		}

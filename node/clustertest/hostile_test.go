@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"github.com/hashicorp/memberlist"
 	"google.golang.org/protobuf/proto"
 
@@ -232,37 +232,35 @@ func TestHostileCalls(t *testing.T) {
 			{Gate: 1, Version: &wire.Version{Rows: []*wire.Version_Row{{Replica: &wire.Replica{Node: "gary", Incarnation: 1}, Max: 1 << 40}}}},
 			{Gate: 1, Version: &wire.Version{Rows: []*wire.Version_Row{{}}}},
 		} {
-			r, err := link.Take(ctx, connect.NewRequest(m))
-			if err != nil || r.Msg.GetResult().GetCode() == "" {
+			r, err := link.Take(ctx, m)
+			if err != nil || r.GetResult().GetCode() == "" {
 				t.Errorf("take %d of %v: %v, %v", i, m, r, err)
 			}
 		}
 		for i, m := range []*wire.OrderRequest{{Gate: 1}, {Gate: 99, Order: &wire.OrderRequest_Crash{Crash: true}}, {Gate: 1, Order: &wire.OrderRequest_MoveTo{MoveTo: "nobody"}}} {
-			r, err := link.Order(ctx, connect.NewRequest(m))
-			if err != nil || r.Msg.GetResult().GetCode() == "" && !r.Msg.GetResult().GetElsewhere() {
+			r, err := link.Order(ctx, m)
+			if err != nil || r.GetResult().GetCode() == "" && !r.GetResult().GetElsewhere() {
 				t.Errorf("order %d of %v: %v, %v", i, m, r, err)
 			}
 		}
 		for _, p := range []string{"", strings.Repeat("x", 100), "new\nline", "\xff"} {
 			req := &wire.PassRequest{Gate: 1, Plate: p}
-			r, err := link.Pass(ctx, connect.NewRequest(req))
+			r, err := link.Pass(ctx, req)
 			if _, cannot := proto.Marshal(req); cannot != nil {
 				continue // Protobuf can't encode invalid UTF-8
 			}
-			if err != nil || r.Msg.GetResult().GetCode() != string(lot.Usage) {
+			if err != nil || r.GetResult().GetCode() != string(lot.Usage) {
 				t.Errorf("the plate %q was answered %v, %v", p, r, err)
 			}
 		}
-		stream, err := link.Pull(ctx, connect.NewRequest(&wire.PullRequest{Version: &wire.Version{Rows: []*wire.Version_Row{{}}}}))
+		stream, err := link.Pull(ctx, &wire.PullRequest{Version: &wire.Version{Rows: []*wire.Version_Row{{}}}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for stream.Receive() {
+		err = peer.Consume(stream, func(*wire.PullChunk) error { return nil })
+		if connect.CodeOf(err) != connect.CodeInvalidArgument {
+			t.Errorf("a pull with a malformed version ended with %v", err)
 		}
-		if connect.CodeOf(stream.Err()) != connect.CodeInvalidArgument {
-			t.Errorf("a pull with a malformed version ended with %v", stream.Err())
-		}
-		stream.Close()
 		if took := time.Since(begin); took > 5*time.Second {
 			t.Errorf("invalid calls kept the node busy for %v", took)
 		}
@@ -388,8 +386,8 @@ func TestJoinWithOtherLedger(t *testing.T) {
 		larry := l.start("larry")
 		link := l.peerClient("mallory")(larry.Addr())
 		defer link.Close()
-		r, err := link.Hello(t.Context(), connect.NewRequest(&wire.HelloRequest{Ledger: "raft"}))
-		if err != nil || !strings.Contains(r.Msg.GetRefusal(), "ledger crdt, not raft") {
+		r, err := link.Hello(t.Context(), &wire.HelloRequest{Ledger: "raft"})
+		if err != nil || !strings.Contains(r.GetRefusal(), "ledger crdt, not raft") {
 			t.Errorf("another ledger was answered %v, %v", r, err)
 		}
 	})

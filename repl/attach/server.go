@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/node"
@@ -44,7 +44,7 @@ type Server struct {
 // Serve accepts clients on l until ctx is done, then shuts down as described for [ServeHTTP].
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	mux := http.NewServeMux()
-	mux.Handle(wireconnect.NewTerminalHandler(handler{s}, connect.WithReadMaxBytes(maxRequest)))
+	mux.Handle(peer.NewService(maxRequest, func(rpcs *connect.Server) { wireconnect.RegisterTerminalHandler(rpcs, handler{s}) }))
 	for path, h := range s.Services {
 		mux.Handle(path, h)
 	}
@@ -88,7 +88,7 @@ func unencryptedHTTP2() *http.Protocols {
 // handler implements [wireconnect.TerminalHandler].
 type handler struct{ server *Server }
 
-func (h handler) Who(context.Context, *connect.Request[wire.WhoRequest]) (*connect.Response[wire.WhoReply], error) {
+func (h handler) Who(context.Context, *wire.WhoRequest) (*wire.WhoReply, error) {
 	reply := &wire.WhoReply{Node: h.server.Node, Cluster: h.server.Cluster}
 	if h.server.WaitsFor != nil {
 		reply.WaitsFor = h.server.WaitsFor()
@@ -96,20 +96,20 @@ func (h handler) Who(context.Context, *connect.Request[wire.WhoRequest]) (*conne
 	if h.server.Members != nil {
 		reply.Members = h.server.Members()
 	}
-	return connect.NewResponse(reply), nil
+	return reply, nil
 }
 
-func (h handler) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest], stream *connect.ServerStream[wire.ExecReply]) error {
-	opt, err := decodeOptions(req.Msg.GetOptions())
+func (h handler) Exec(ctx context.Context, req *wire.ExecRequest, stream wireconnect.TerminalExecServerStream) error {
+	opt, err := decodeOptions(req.GetOptions())
 	if err != nil {
 		return err
 	}
 	out := chunkWriter(func(b []byte) error { return stream.Send(&wire.ExecReply{Out: b}) })
 	remarks := chunkWriter(func(b []byte) error { return stream.Send(&wire.ExecReply{Remarks: b}) })
-	if req.Msg.GetOptions().GetDocument() {
+	if req.GetOptions().GetDocument() {
 		opt.Document = chunkWriter(func(b []byte) error { return stream.Send(&wire.ExecReply{Document: b}) })
 	}
-	err = h.server.Session.Exec(ctx, repl.Parse(string(req.Msg.GetLine())), opt, out, remarks)
+	err = h.server.Session.Exec(ctx, repl.Parse(string(req.GetLine())), opt, out, remarks)
 	last := &wire.ExecReply{Done: true, Dies: errors.Is(err, repl.ErrDie)}
 	if err != nil && !last.Dies {
 		last.Code = string(lot.CodeOf(err))
@@ -123,8 +123,8 @@ func (h handler) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest
 	return err
 }
 
-func (h handler) Watch(ctx context.Context, req *connect.Request[wire.WatchRequest], stream *connect.ServerStream[wire.WatchReply]) error {
-	opt, err := decodeOptions(req.Msg.GetOptions())
+func (h handler) Watch(ctx context.Context, req *wire.WatchRequest, stream wireconnect.TerminalWatchServerStream) error {
+	opt, err := decodeOptions(req.GetOptions())
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (h handler) Watch(ctx context.Context, req *connect.Request[wire.WatchReque
 			cancel()
 		}
 	}
-	opt.Events = repl.EventForm(min(req.Msg.GetEvents(), wire.Events_ALL))
+	opt.Events = repl.EventForm(min(req.GetEvents(), wire.Events_ALL))
 	forward := h.server.Session.Watch(ctx, opt)
 	send(&wire.WatchReply{Events: wire.Events(opt.Events)}) // acknowledge the subscription
 	err = forward(func(line string) { send(&wire.WatchReply{Line: line}) })
@@ -145,18 +145,18 @@ func (h handler) Watch(ctx context.Context, req *connect.Request[wire.WatchReque
 	return err
 }
 
-func (h handler) Complete(ctx context.Context, req *connect.Request[wire.CompleteRequest]) (*connect.Response[wire.CompleteReply], error) {
+func (h handler) Complete(ctx context.Context, req *wire.CompleteRequest) (*wire.CompleteReply, error) {
 	reply := &wire.CompleteReply{}
-	for _, s := range h.server.Session.Complete(ctx, string(req.Msg.GetBefore())) {
+	for _, s := range h.server.Session.Complete(ctx, string(req.GetBefore())) {
 		reply.Suggestions = append(reply.Suggestions, &wire.CompleteReply_Suggestion{Text: s.Text, Description: s.Description})
 	}
-	return connect.NewResponse(reply), nil
+	return reply, nil
 }
 
 func decodeOptions(o *wire.Options) (repl.Options, error) {
 	f, err := repl.ParseFormat(o.GetFormat())
 	if err != nil {
-		return repl.Options{}, connect.NewError(connect.CodeInvalidArgument, err)
+		return repl.Options{}, connect.NewError(connect.CodeInvalidArgument, err.Error())
 	}
 	opt := repl.Options{Format: f, Color: o.GetColor(), Width: int(min(o.GetWidth(), 10000))}
 	if o.Ack != nil {

@@ -8,22 +8,11 @@
 package wireconnect
 
 import (
+	connect "connectrpc.com/connect/v2"
 	context "context"
-	errors "errors"
-	http "net/http"
-	strings "strings"
-
-	connect "connectrpc.com/connect"
-
 	wire "parking/lot/wire"
+	sync "sync"
 )
-
-// This is a compile-time assertion to ensure that this generated file and the connect package are
-// compatible. If you get a compiler error that this constant is not defined, this code was
-// generated with a version of connect newer than the one compiled into your binary. You can fix the
-// problem by either regenerating this code with an older version of connect or updating the connect
-// version compiled into your binary.
-const _ = connect.IsAtLeastVersion1_13_0
 
 const (
 	// CensusName is the fully-qualified name of the Census service.
@@ -34,680 +23,884 @@ const (
 	PeerName = "parking.v1.Peer"
 )
 
-// These constants are the fully-qualified names of the RPCs defined in this package. They're
-// exposed at runtime as Spec.Procedure and as the final two segments of the HTTP route.
+// These constants are the procedure names of the RPCs defined in this package. They're exposed at
+// runtime as Spec.Procedure and as the final two segments of the HTTP route.
 //
 // Note that these are different from the fully-qualified method names used by
 // google.golang.org/protobuf/reflect/protoreflect. To convert from these constants to
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
-	// CensusCountProcedure is the fully-qualified name of the Census's Count RPC.
+	// CensusCountProcedure is the procedure name of the Census's Count RPC.
 	CensusCountProcedure = "/parking.v1.Census/Count"
-	// RosterNamesProcedure is the fully-qualified name of the Roster's Names RPC.
+	// RosterNamesProcedure is the procedure name of the Roster's Names RPC.
 	RosterNamesProcedure = "/parking.v1.Roster/Names"
-	// PeerHelloProcedure is the fully-qualified name of the Peer's Hello RPC.
+	// PeerHelloProcedure is the procedure name of the Peer's Hello RPC.
 	PeerHelloProcedure = "/parking.v1.Peer/Hello"
-	// PeerHoldProcedure is the fully-qualified name of the Peer's Hold RPC.
+	// PeerHoldProcedure is the procedure name of the Peer's Hold RPC.
 	PeerHoldProcedure = "/parking.v1.Peer/Hold"
-	// PeerDigestProcedure is the fully-qualified name of the Peer's Digest RPC.
+	// PeerDigestProcedure is the procedure name of the Peer's Digest RPC.
 	PeerDigestProcedure = "/parking.v1.Peer/Digest"
-	// PeerPullProcedure is the fully-qualified name of the Peer's Pull RPC.
+	// PeerPullProcedure is the procedure name of the Peer's Pull RPC.
 	PeerPullProcedure = "/parking.v1.Peer/Pull"
-	// PeerRouteProcedure is the fully-qualified name of the Peer's Route RPC.
+	// PeerRouteProcedure is the procedure name of the Peer's Route RPC.
 	PeerRouteProcedure = "/parking.v1.Peer/Route"
-	// PeerPassProcedure is the fully-qualified name of the Peer's Pass RPC.
+	// PeerPassProcedure is the procedure name of the Peer's Pass RPC.
 	PeerPassProcedure = "/parking.v1.Peer/Pass"
-	// PeerTakeProcedure is the fully-qualified name of the Peer's Take RPC.
+	// PeerTakeProcedure is the procedure name of the Peer's Take RPC.
 	PeerTakeProcedure = "/parking.v1.Peer/Take"
-	// PeerOrderProcedure is the fully-qualified name of the Peer's Order RPC.
+	// PeerOrderProcedure is the procedure name of the Peer's Order RPC.
 	PeerOrderProcedure = "/parking.v1.Peer/Order"
-	// PeerKillProcedure is the fully-qualified name of the Peer's Kill RPC.
+	// PeerKillProcedure is the procedure name of the Peer's Kill RPC.
 	PeerKillProcedure = "/parking.v1.Peer/Kill"
-	// PeerHealProcedure is the fully-qualified name of the Peer's Heal RPC.
+	// PeerHealProcedure is the procedure name of the Peer's Heal RPC.
 	PeerHealProcedure = "/parking.v1.Peer/Heal"
-	// PeerFaultsProcedure is the fully-qualified name of the Peer's Faults RPC.
+	// PeerFaultsProcedure is the procedure name of the Peer's Faults RPC.
 	PeerFaultsProcedure = "/parking.v1.Peer/Faults"
-	// PeerPauseProcedure is the fully-qualified name of the Peer's Pause RPC.
+	// PeerPauseProcedure is the procedure name of the Peer's Pause RPC.
 	PeerPauseProcedure = "/parking.v1.Peer/Pause"
-	// PeerResumeProcedure is the fully-qualified name of the Peer's Resume RPC.
+	// PeerResumeProcedure is the procedure name of the Peer's Resume RPC.
 	PeerResumeProcedure = "/parking.v1.Peer/Resume"
-	// PeerTestifyProcedure is the fully-qualified name of the Peer's Testify RPC.
+	// PeerTestifyProcedure is the procedure name of the Peer's Testify RPC.
 	PeerTestifyProcedure = "/parking.v1.Peer/Testify"
-	// PeerCookieProcedure is the fully-qualified name of the Peer's Cookie RPC.
+	// PeerCookieProcedure is the procedure name of the Peer's Cookie RPC.
 	PeerCookieProcedure = "/parking.v1.Peer/Cookie"
-	// PeerClockProcedure is the fully-qualified name of the Peer's Clock RPC.
+	// PeerClockProcedure is the procedure name of the Peer's Clock RPC.
 	PeerClockProcedure = "/parking.v1.Peer/Clock"
+)
+
+var (
+	censusCountSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Census").Methods().ByName("Count"),
+			Procedure:  CensusCountProcedure,
+		}
+	})
 )
 
 // CensusClient is a client for the parking.v1.Census service.
 type CensusClient interface {
-	Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error)
+	Count(context.Context, *wire.CountRequest) (*wire.CountReply, error)
 }
 
-// NewCensusClient constructs a client for the parking.v1.Census service. By default, it uses the
-// Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewCensusClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) CensusClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	censusMethods := wire.File_lot_wire_parking_proto.Services().ByName("Census").Methods()
-	return &censusClient{
-		count: connect.NewClient[wire.CountRequest, wire.CountReply](
-			httpClient,
-			baseURL+CensusCountProcedure,
-			connect.WithSchema(censusMethods.ByName("Count")),
-			connect.WithClientOptions(opts...),
-		),
-	}
-}
-
-// censusClient implements CensusClient.
-type censusClient struct {
-	count *connect.Client[wire.CountRequest, wire.CountReply]
-}
-
-// Count calls parking.v1.Census.Count.
-func (c *censusClient) Count(ctx context.Context, req *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
-	return c.count.CallUnary(ctx, req)
+// NewCensusClient constructs a client for the parking.v1.Census service. Multiple service clients
+// may share a single connect.Client.
+func NewCensusClient(client *connect.Client) CensusClient {
+	return &censusClient{client: client}
 }
 
 // CensusHandler is an implementation of the parking.v1.Census service.
 type CensusHandler interface {
-	Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error)
+	Count(context.Context, *wire.CountRequest) (*wire.CountReply, error)
 }
 
-// NewCensusHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewCensusHandler(svc CensusHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	censusMethods := wire.File_lot_wire_parking_proto.Services().ByName("Census").Methods()
-	censusCountHandler := connect.NewUnaryHandler(
-		CensusCountProcedure,
-		svc.Count,
-		connect.WithSchema(censusMethods.ByName("Count")),
-		connect.WithHandlerOptions(opts...),
+// RegisterCensusHandler registers svc as the parking.v1.Census implementation on server.
+func RegisterCensusHandler(server *connect.Server, svc CensusHandler) {
+	adapter := censusHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: censusCountSpec(), Handler: adapter.count},
 	)
-	return "/parking.v1.Census/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case CensusCountProcedure:
-			censusCountHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
 }
 
 // UnimplementedCensusHandler returns CodeUnimplemented from all methods.
 type UnimplementedCensusHandler struct{}
 
-func (UnimplementedCensusHandler) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Census.Count is not implemented"))
+func (UnimplementedCensusHandler) Count(context.Context, *wire.CountRequest) (*wire.CountReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Census.Count is not implemented")
 }
+
+type censusClient struct {
+	client *connect.Client
+}
+
+func (c *censusClient) Count(ctx context.Context, req *wire.CountRequest) (*wire.CountReply, error) {
+	var res wire.CountReply
+	if err := c.client.CallUnary(ctx, censusCountSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type censusHandler struct{ svc CensusHandler }
+
+func (h censusHandler) count(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.CountRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Count(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+var (
+	rosterNamesSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Roster").Methods().ByName("Names"),
+			Procedure:  RosterNamesProcedure,
+		}
+	})
+)
 
 // RosterClient is a client for the parking.v1.Roster service.
 type RosterClient interface {
-	Names(context.Context, *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error)
+	Names(context.Context, *wire.NamesRequest) (*wire.NamesReply, error)
 }
 
-// NewRosterClient constructs a client for the parking.v1.Roster service. By default, it uses the
-// Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewRosterClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) RosterClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	rosterMethods := wire.File_lot_wire_parking_proto.Services().ByName("Roster").Methods()
-	return &rosterClient{
-		names: connect.NewClient[wire.NamesRequest, wire.NamesReply](
-			httpClient,
-			baseURL+RosterNamesProcedure,
-			connect.WithSchema(rosterMethods.ByName("Names")),
-			connect.WithClientOptions(opts...),
-		),
-	}
-}
-
-// rosterClient implements RosterClient.
-type rosterClient struct {
-	names *connect.Client[wire.NamesRequest, wire.NamesReply]
-}
-
-// Names calls parking.v1.Roster.Names.
-func (c *rosterClient) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
-	return c.names.CallUnary(ctx, req)
+// NewRosterClient constructs a client for the parking.v1.Roster service. Multiple service clients
+// may share a single connect.Client.
+func NewRosterClient(client *connect.Client) RosterClient {
+	return &rosterClient{client: client}
 }
 
 // RosterHandler is an implementation of the parking.v1.Roster service.
 type RosterHandler interface {
-	Names(context.Context, *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error)
+	Names(context.Context, *wire.NamesRequest) (*wire.NamesReply, error)
 }
 
-// NewRosterHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewRosterHandler(svc RosterHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	rosterMethods := wire.File_lot_wire_parking_proto.Services().ByName("Roster").Methods()
-	rosterNamesHandler := connect.NewUnaryHandler(
-		RosterNamesProcedure,
-		svc.Names,
-		connect.WithSchema(rosterMethods.ByName("Names")),
-		connect.WithHandlerOptions(opts...),
+// RegisterRosterHandler registers svc as the parking.v1.Roster implementation on server.
+func RegisterRosterHandler(server *connect.Server, svc RosterHandler) {
+	adapter := rosterHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: rosterNamesSpec(), Handler: adapter.names},
 	)
-	return "/parking.v1.Roster/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case RosterNamesProcedure:
-			rosterNamesHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
 }
 
 // UnimplementedRosterHandler returns CodeUnimplemented from all methods.
 type UnimplementedRosterHandler struct{}
 
-func (UnimplementedRosterHandler) Names(context.Context, *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Roster.Names is not implemented"))
+func (UnimplementedRosterHandler) Names(context.Context, *wire.NamesRequest) (*wire.NamesReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Roster.Names is not implemented")
 }
+
+type rosterClient struct {
+	client *connect.Client
+}
+
+func (c *rosterClient) Names(ctx context.Context, req *wire.NamesRequest) (*wire.NamesReply, error) {
+	var res wire.NamesReply
+	if err := c.client.CallUnary(ctx, rosterNamesSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type rosterHandler struct{ svc RosterHandler }
+
+func (h rosterHandler) names(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.NamesRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Names(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+var (
+	peerHelloSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Hello"),
+			Procedure:  PeerHelloProcedure,
+		}
+	})
+	peerHoldSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Hold"),
+			Procedure:  PeerHoldProcedure,
+		}
+	})
+	peerDigestSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Digest"),
+			Procedure:  PeerDigestProcedure,
+		}
+	})
+	peerPullSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Pull"),
+			Procedure:  PeerPullProcedure,
+		}
+	})
+	peerRouteSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Route"),
+			Procedure:  PeerRouteProcedure,
+		}
+	})
+	peerPassSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Pass"),
+			Procedure:  PeerPassProcedure,
+		}
+	})
+	peerTakeSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Take"),
+			Procedure:  PeerTakeProcedure,
+		}
+	})
+	peerOrderSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Order"),
+			Procedure:  PeerOrderProcedure,
+		}
+	})
+	peerKillSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Kill"),
+			Procedure:  PeerKillProcedure,
+		}
+	})
+	peerHealSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Heal"),
+			Procedure:  PeerHealProcedure,
+		}
+	})
+	peerFaultsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Faults"),
+			Procedure:  PeerFaultsProcedure,
+		}
+	})
+	peerPauseSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Pause"),
+			Procedure:  PeerPauseProcedure,
+		}
+	})
+	peerResumeSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Resume"),
+			Procedure:  PeerResumeProcedure,
+		}
+	})
+	peerTestifySpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Testify"),
+			Procedure:  PeerTestifyProcedure,
+		}
+	})
+	peerCookieSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Cookie"),
+			Procedure:  PeerCookieProcedure,
+		}
+	})
+	peerClockSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods().ByName("Clock"),
+			Procedure:  PeerClockProcedure,
+		}
+	})
+)
 
 // PeerClient is a client for the parking.v1.Peer service.
 type PeerClient interface {
 	// Hello asks whether the caller may join the callee's cluster.
-	Hello(context.Context, *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error)
+	Hello(context.Context, *wire.HelloRequest) (*wire.HelloReply, error)
 	// Hold keeps an idle stream open for failure detection. If it breaks, the callee may have died.
-	Hold(context.Context, *connect.Request[wire.HoldRequest]) (*connect.ServerStreamForClient[wire.HoldReply], error)
+	Hold(context.Context, *wire.HoldRequest) (PeerHoldClientStream, error)
 	// Digest returns the 16-byte hash of the callee's replica.
-	Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error)
+	Digest(context.Context, *wire.DigestRequest) (*wire.DigestReply, error)
 	// Pull streams the changes that the caller is missing.
-	Pull(context.Context, *connect.Request[wire.PullRequest]) (*connect.ServerStreamForClient[wire.PullChunk], error)
+	Pull(context.Context, *wire.PullRequest) (PeerPullClientStream, error)
 	// Route reports how a change reached the callee.
-	Route(context.Context, *connect.Request[wire.RouteRequest]) (*connect.Response[wire.RouteReply], error)
+	Route(context.Context, *wire.RouteRequest) (*wire.RouteReply, error)
 	// Pass sends a vehicle through a gate that runs on the callee.
-	Pass(context.Context, *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error)
+	Pass(context.Context, *wire.PassRequest) (*wire.PassReply, error)
 	// Take hands a gate over to the callee.
-	Take(context.Context, *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error)
+	Take(context.Context, *wire.TakeRequest) (*wire.TakeReply, error)
 	// Order crashes or moves a gate that runs on the callee.
-	Order(context.Context, *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error)
+	Order(context.Context, *wire.OrderRequest) (*wire.OrderReply, error)
 	// Kill makes the callee exit immediately, without leaving the cluster.
-	Kill(context.Context, *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error)
+	Kill(context.Context, *wire.KillRequest) (*wire.KillReply, error)
 	// Heal removes injected faults from the callee.
-	Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error)
+	Heal(context.Context, *wire.HealRequest) (*wire.HealReply, error)
 	// Faults syncs both nodes' known faults, and returns the callee's active faults and live members.
-	Faults(context.Context, *connect.Request[wire.FaultsRequest]) (*connect.Response[wire.FaultsReply], error)
+	Faults(context.Context, *wire.FaultsRequest) (*wire.FaultsReply, error)
 	// Pause suspends the caller's process.
-	Pause(context.Context, *connect.Request[wire.PauseRequest]) (*connect.Response[wire.PauseReply], error)
+	Pause(context.Context, *wire.PauseRequest) (*wire.PauseReply, error)
 	// Resume wakes processes that the callee has paused.
-	Resume(context.Context, *connect.Request[wire.ResumeRequest]) (*connect.Response[wire.ResumeReply], error)
+	Resume(context.Context, *wire.ResumeRequest) (*wire.ResumeReply, error)
 	// Testify streams the callee's state or its recorded history.
-	Testify(context.Context, *connect.Request[wire.TestifyRequest]) (*connect.ServerStreamForClient[wire.Testimony], error)
+	Testify(context.Context, *wire.TestifyRequest) (PeerTestifyClientStream, error)
 	// Cookie performs one step of a cookie rotation.
-	Cookie(context.Context, *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error)
+	Cookie(context.Context, *wire.CookieRequest) (*wire.CookieReply, error)
 	// Clock skews the callee's wall clock.
-	Clock(context.Context, *connect.Request[wire.ClockRequest]) (*connect.Response[wire.ClockReply], error)
+	Clock(context.Context, *wire.ClockRequest) (*wire.ClockReply, error)
 }
 
-// NewPeerClient constructs a client for the parking.v1.Peer service. By default, it uses the
-// Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewPeerClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) PeerClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	peerMethods := wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods()
-	return &peerClient{
-		hello: connect.NewClient[wire.HelloRequest, wire.HelloReply](
-			httpClient,
-			baseURL+PeerHelloProcedure,
-			connect.WithSchema(peerMethods.ByName("Hello")),
-			connect.WithClientOptions(opts...),
-		),
-		hold: connect.NewClient[wire.HoldRequest, wire.HoldReply](
-			httpClient,
-			baseURL+PeerHoldProcedure,
-			connect.WithSchema(peerMethods.ByName("Hold")),
-			connect.WithClientOptions(opts...),
-		),
-		digest: connect.NewClient[wire.DigestRequest, wire.DigestReply](
-			httpClient,
-			baseURL+PeerDigestProcedure,
-			connect.WithSchema(peerMethods.ByName("Digest")),
-			connect.WithClientOptions(opts...),
-		),
-		pull: connect.NewClient[wire.PullRequest, wire.PullChunk](
-			httpClient,
-			baseURL+PeerPullProcedure,
-			connect.WithSchema(peerMethods.ByName("Pull")),
-			connect.WithClientOptions(opts...),
-		),
-		route: connect.NewClient[wire.RouteRequest, wire.RouteReply](
-			httpClient,
-			baseURL+PeerRouteProcedure,
-			connect.WithSchema(peerMethods.ByName("Route")),
-			connect.WithClientOptions(opts...),
-		),
-		pass: connect.NewClient[wire.PassRequest, wire.PassReply](
-			httpClient,
-			baseURL+PeerPassProcedure,
-			connect.WithSchema(peerMethods.ByName("Pass")),
-			connect.WithClientOptions(opts...),
-		),
-		take: connect.NewClient[wire.TakeRequest, wire.TakeReply](
-			httpClient,
-			baseURL+PeerTakeProcedure,
-			connect.WithSchema(peerMethods.ByName("Take")),
-			connect.WithClientOptions(opts...),
-		),
-		order: connect.NewClient[wire.OrderRequest, wire.OrderReply](
-			httpClient,
-			baseURL+PeerOrderProcedure,
-			connect.WithSchema(peerMethods.ByName("Order")),
-			connect.WithClientOptions(opts...),
-		),
-		kill: connect.NewClient[wire.KillRequest, wire.KillReply](
-			httpClient,
-			baseURL+PeerKillProcedure,
-			connect.WithSchema(peerMethods.ByName("Kill")),
-			connect.WithClientOptions(opts...),
-		),
-		heal: connect.NewClient[wire.HealRequest, wire.HealReply](
-			httpClient,
-			baseURL+PeerHealProcedure,
-			connect.WithSchema(peerMethods.ByName("Heal")),
-			connect.WithClientOptions(opts...),
-		),
-		faults: connect.NewClient[wire.FaultsRequest, wire.FaultsReply](
-			httpClient,
-			baseURL+PeerFaultsProcedure,
-			connect.WithSchema(peerMethods.ByName("Faults")),
-			connect.WithClientOptions(opts...),
-		),
-		pause: connect.NewClient[wire.PauseRequest, wire.PauseReply](
-			httpClient,
-			baseURL+PeerPauseProcedure,
-			connect.WithSchema(peerMethods.ByName("Pause")),
-			connect.WithClientOptions(opts...),
-		),
-		resume: connect.NewClient[wire.ResumeRequest, wire.ResumeReply](
-			httpClient,
-			baseURL+PeerResumeProcedure,
-			connect.WithSchema(peerMethods.ByName("Resume")),
-			connect.WithClientOptions(opts...),
-		),
-		testify: connect.NewClient[wire.TestifyRequest, wire.Testimony](
-			httpClient,
-			baseURL+PeerTestifyProcedure,
-			connect.WithSchema(peerMethods.ByName("Testify")),
-			connect.WithClientOptions(opts...),
-		),
-		cookie: connect.NewClient[wire.CookieRequest, wire.CookieReply](
-			httpClient,
-			baseURL+PeerCookieProcedure,
-			connect.WithSchema(peerMethods.ByName("Cookie")),
-			connect.WithClientOptions(opts...),
-		),
-		clock: connect.NewClient[wire.ClockRequest, wire.ClockReply](
-			httpClient,
-			baseURL+PeerClockProcedure,
-			connect.WithSchema(peerMethods.ByName("Clock")),
-			connect.WithClientOptions(opts...),
-		),
+// NewPeerClient constructs a client for the parking.v1.Peer service. Multiple service clients may
+// share a single connect.Client.
+func NewPeerClient(client *connect.Client) PeerClient {
+	return &peerClient{client: client}
+}
+
+// PeerHoldClientStream is the client stream for the Peer's Hold RPC.
+type PeerHoldClientStream struct {
+	stream connect.ClientStream
+}
+
+// Receive returns the next response message from the server.
+func (s PeerHoldClientStream) Receive() (*wire.HoldReply, error) {
+	var res wire.HoldReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
+	return &res, nil
 }
 
-// peerClient implements PeerClient.
-type peerClient struct {
-	hello   *connect.Client[wire.HelloRequest, wire.HelloReply]
-	hold    *connect.Client[wire.HoldRequest, wire.HoldReply]
-	digest  *connect.Client[wire.DigestRequest, wire.DigestReply]
-	pull    *connect.Client[wire.PullRequest, wire.PullChunk]
-	route   *connect.Client[wire.RouteRequest, wire.RouteReply]
-	pass    *connect.Client[wire.PassRequest, wire.PassReply]
-	take    *connect.Client[wire.TakeRequest, wire.TakeReply]
-	order   *connect.Client[wire.OrderRequest, wire.OrderReply]
-	kill    *connect.Client[wire.KillRequest, wire.KillReply]
-	heal    *connect.Client[wire.HealRequest, wire.HealReply]
-	faults  *connect.Client[wire.FaultsRequest, wire.FaultsReply]
-	pause   *connect.Client[wire.PauseRequest, wire.PauseReply]
-	resume  *connect.Client[wire.ResumeRequest, wire.ResumeReply]
-	testify *connect.Client[wire.TestifyRequest, wire.Testimony]
-	cookie  *connect.Client[wire.CookieRequest, wire.CookieReply]
-	clock   *connect.Client[wire.ClockRequest, wire.ClockReply]
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s PeerHoldClientStream) Close() error {
+	return s.stream.Close()
 }
 
-// Hello calls parking.v1.Peer.Hello.
-func (c *peerClient) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
-	return c.hello.CallUnary(ctx, req)
+// PeerPullClientStream is the client stream for the Peer's Pull RPC.
+type PeerPullClientStream struct {
+	stream connect.ClientStream
 }
 
-// Hold calls parking.v1.Peer.Hold.
-func (c *peerClient) Hold(ctx context.Context, req *connect.Request[wire.HoldRequest]) (*connect.ServerStreamForClient[wire.HoldReply], error) {
-	return c.hold.CallServerStream(ctx, req)
+// Receive returns the next response message from the server.
+func (s PeerPullClientStream) Receive() (*wire.PullChunk, error) {
+	var res wire.PullChunk
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
+	}
+	return &res, nil
 }
 
-// Digest calls parking.v1.Peer.Digest.
-func (c *peerClient) Digest(ctx context.Context, req *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
-	return c.digest.CallUnary(ctx, req)
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s PeerPullClientStream) Close() error {
+	return s.stream.Close()
 }
 
-// Pull calls parking.v1.Peer.Pull.
-func (c *peerClient) Pull(ctx context.Context, req *connect.Request[wire.PullRequest]) (*connect.ServerStreamForClient[wire.PullChunk], error) {
-	return c.pull.CallServerStream(ctx, req)
+// PeerTestifyClientStream is the client stream for the Peer's Testify RPC.
+type PeerTestifyClientStream struct {
+	stream connect.ClientStream
 }
 
-// Route calls parking.v1.Peer.Route.
-func (c *peerClient) Route(ctx context.Context, req *connect.Request[wire.RouteRequest]) (*connect.Response[wire.RouteReply], error) {
-	return c.route.CallUnary(ctx, req)
+// Receive returns the next response message from the server.
+func (s PeerTestifyClientStream) Receive() (*wire.Testimony, error) {
+	var res wire.Testimony
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
+	}
+	return &res, nil
 }
 
-// Pass calls parking.v1.Peer.Pass.
-func (c *peerClient) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
-	return c.pass.CallUnary(ctx, req)
-}
-
-// Take calls parking.v1.Peer.Take.
-func (c *peerClient) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
-	return c.take.CallUnary(ctx, req)
-}
-
-// Order calls parking.v1.Peer.Order.
-func (c *peerClient) Order(ctx context.Context, req *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
-	return c.order.CallUnary(ctx, req)
-}
-
-// Kill calls parking.v1.Peer.Kill.
-func (c *peerClient) Kill(ctx context.Context, req *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error) {
-	return c.kill.CallUnary(ctx, req)
-}
-
-// Heal calls parking.v1.Peer.Heal.
-func (c *peerClient) Heal(ctx context.Context, req *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error) {
-	return c.heal.CallUnary(ctx, req)
-}
-
-// Faults calls parking.v1.Peer.Faults.
-func (c *peerClient) Faults(ctx context.Context, req *connect.Request[wire.FaultsRequest]) (*connect.Response[wire.FaultsReply], error) {
-	return c.faults.CallUnary(ctx, req)
-}
-
-// Pause calls parking.v1.Peer.Pause.
-func (c *peerClient) Pause(ctx context.Context, req *connect.Request[wire.PauseRequest]) (*connect.Response[wire.PauseReply], error) {
-	return c.pause.CallUnary(ctx, req)
-}
-
-// Resume calls parking.v1.Peer.Resume.
-func (c *peerClient) Resume(ctx context.Context, req *connect.Request[wire.ResumeRequest]) (*connect.Response[wire.ResumeReply], error) {
-	return c.resume.CallUnary(ctx, req)
-}
-
-// Testify calls parking.v1.Peer.Testify.
-func (c *peerClient) Testify(ctx context.Context, req *connect.Request[wire.TestifyRequest]) (*connect.ServerStreamForClient[wire.Testimony], error) {
-	return c.testify.CallServerStream(ctx, req)
-}
-
-// Cookie calls parking.v1.Peer.Cookie.
-func (c *peerClient) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
-	return c.cookie.CallUnary(ctx, req)
-}
-
-// Clock calls parking.v1.Peer.Clock.
-func (c *peerClient) Clock(ctx context.Context, req *connect.Request[wire.ClockRequest]) (*connect.Response[wire.ClockReply], error) {
-	return c.clock.CallUnary(ctx, req)
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s PeerTestifyClientStream) Close() error {
+	return s.stream.Close()
 }
 
 // PeerHandler is an implementation of the parking.v1.Peer service.
 type PeerHandler interface {
 	// Hello asks whether the caller may join the callee's cluster.
-	Hello(context.Context, *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error)
+	Hello(context.Context, *wire.HelloRequest) (*wire.HelloReply, error)
 	// Hold keeps an idle stream open for failure detection. If it breaks, the callee may have died.
-	Hold(context.Context, *connect.Request[wire.HoldRequest], *connect.ServerStream[wire.HoldReply]) error
+	Hold(context.Context, *wire.HoldRequest, PeerHoldServerStream) error
 	// Digest returns the 16-byte hash of the callee's replica.
-	Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error)
+	Digest(context.Context, *wire.DigestRequest) (*wire.DigestReply, error)
 	// Pull streams the changes that the caller is missing.
-	Pull(context.Context, *connect.Request[wire.PullRequest], *connect.ServerStream[wire.PullChunk]) error
+	Pull(context.Context, *wire.PullRequest, PeerPullServerStream) error
 	// Route reports how a change reached the callee.
-	Route(context.Context, *connect.Request[wire.RouteRequest]) (*connect.Response[wire.RouteReply], error)
+	Route(context.Context, *wire.RouteRequest) (*wire.RouteReply, error)
 	// Pass sends a vehicle through a gate that runs on the callee.
-	Pass(context.Context, *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error)
+	Pass(context.Context, *wire.PassRequest) (*wire.PassReply, error)
 	// Take hands a gate over to the callee.
-	Take(context.Context, *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error)
+	Take(context.Context, *wire.TakeRequest) (*wire.TakeReply, error)
 	// Order crashes or moves a gate that runs on the callee.
-	Order(context.Context, *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error)
+	Order(context.Context, *wire.OrderRequest) (*wire.OrderReply, error)
 	// Kill makes the callee exit immediately, without leaving the cluster.
-	Kill(context.Context, *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error)
+	Kill(context.Context, *wire.KillRequest) (*wire.KillReply, error)
 	// Heal removes injected faults from the callee.
-	Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error)
+	Heal(context.Context, *wire.HealRequest) (*wire.HealReply, error)
 	// Faults syncs both nodes' known faults, and returns the callee's active faults and live members.
-	Faults(context.Context, *connect.Request[wire.FaultsRequest]) (*connect.Response[wire.FaultsReply], error)
+	Faults(context.Context, *wire.FaultsRequest) (*wire.FaultsReply, error)
 	// Pause suspends the caller's process.
-	Pause(context.Context, *connect.Request[wire.PauseRequest]) (*connect.Response[wire.PauseReply], error)
+	Pause(context.Context, *wire.PauseRequest) (*wire.PauseReply, error)
 	// Resume wakes processes that the callee has paused.
-	Resume(context.Context, *connect.Request[wire.ResumeRequest]) (*connect.Response[wire.ResumeReply], error)
+	Resume(context.Context, *wire.ResumeRequest) (*wire.ResumeReply, error)
 	// Testify streams the callee's state or its recorded history.
-	Testify(context.Context, *connect.Request[wire.TestifyRequest], *connect.ServerStream[wire.Testimony]) error
+	Testify(context.Context, *wire.TestifyRequest, PeerTestifyServerStream) error
 	// Cookie performs one step of a cookie rotation.
-	Cookie(context.Context, *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error)
+	Cookie(context.Context, *wire.CookieRequest) (*wire.CookieReply, error)
 	// Clock skews the callee's wall clock.
-	Clock(context.Context, *connect.Request[wire.ClockRequest]) (*connect.Response[wire.ClockReply], error)
+	Clock(context.Context, *wire.ClockRequest) (*wire.ClockReply, error)
 }
 
-// NewPeerHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewPeerHandler(svc PeerHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	peerMethods := wire.File_lot_wire_parking_proto.Services().ByName("Peer").Methods()
-	peerHelloHandler := connect.NewUnaryHandler(
-		PeerHelloProcedure,
-		svc.Hello,
-		connect.WithSchema(peerMethods.ByName("Hello")),
-		connect.WithHandlerOptions(opts...),
+// RegisterPeerHandler registers svc as the parking.v1.Peer implementation on server.
+func RegisterPeerHandler(server *connect.Server, svc PeerHandler) {
+	adapter := peerHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: peerHelloSpec(), Handler: adapter.hello},
+		connect.Method{Spec: peerHoldSpec(), Handler: adapter.hold},
+		connect.Method{Spec: peerDigestSpec(), Handler: adapter.digest},
+		connect.Method{Spec: peerPullSpec(), Handler: adapter.pull},
+		connect.Method{Spec: peerRouteSpec(), Handler: adapter.route},
+		connect.Method{Spec: peerPassSpec(), Handler: adapter.pass},
+		connect.Method{Spec: peerTakeSpec(), Handler: adapter.take},
+		connect.Method{Spec: peerOrderSpec(), Handler: adapter.order},
+		connect.Method{Spec: peerKillSpec(), Handler: adapter.kill},
+		connect.Method{Spec: peerHealSpec(), Handler: adapter.heal},
+		connect.Method{Spec: peerFaultsSpec(), Handler: adapter.faults},
+		connect.Method{Spec: peerPauseSpec(), Handler: adapter.pause},
+		connect.Method{Spec: peerResumeSpec(), Handler: adapter.resume},
+		connect.Method{Spec: peerTestifySpec(), Handler: adapter.testify},
+		connect.Method{Spec: peerCookieSpec(), Handler: adapter.cookie},
+		connect.Method{Spec: peerClockSpec(), Handler: adapter.clock},
 	)
-	peerHoldHandler := connect.NewServerStreamHandler(
-		PeerHoldProcedure,
-		svc.Hold,
-		connect.WithSchema(peerMethods.ByName("Hold")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerDigestHandler := connect.NewUnaryHandler(
-		PeerDigestProcedure,
-		svc.Digest,
-		connect.WithSchema(peerMethods.ByName("Digest")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerPullHandler := connect.NewServerStreamHandler(
-		PeerPullProcedure,
-		svc.Pull,
-		connect.WithSchema(peerMethods.ByName("Pull")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerRouteHandler := connect.NewUnaryHandler(
-		PeerRouteProcedure,
-		svc.Route,
-		connect.WithSchema(peerMethods.ByName("Route")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerPassHandler := connect.NewUnaryHandler(
-		PeerPassProcedure,
-		svc.Pass,
-		connect.WithSchema(peerMethods.ByName("Pass")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerTakeHandler := connect.NewUnaryHandler(
-		PeerTakeProcedure,
-		svc.Take,
-		connect.WithSchema(peerMethods.ByName("Take")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerOrderHandler := connect.NewUnaryHandler(
-		PeerOrderProcedure,
-		svc.Order,
-		connect.WithSchema(peerMethods.ByName("Order")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerKillHandler := connect.NewUnaryHandler(
-		PeerKillProcedure,
-		svc.Kill,
-		connect.WithSchema(peerMethods.ByName("Kill")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerHealHandler := connect.NewUnaryHandler(
-		PeerHealProcedure,
-		svc.Heal,
-		connect.WithSchema(peerMethods.ByName("Heal")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerFaultsHandler := connect.NewUnaryHandler(
-		PeerFaultsProcedure,
-		svc.Faults,
-		connect.WithSchema(peerMethods.ByName("Faults")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerPauseHandler := connect.NewUnaryHandler(
-		PeerPauseProcedure,
-		svc.Pause,
-		connect.WithSchema(peerMethods.ByName("Pause")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerResumeHandler := connect.NewUnaryHandler(
-		PeerResumeProcedure,
-		svc.Resume,
-		connect.WithSchema(peerMethods.ByName("Resume")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerTestifyHandler := connect.NewServerStreamHandler(
-		PeerTestifyProcedure,
-		svc.Testify,
-		connect.WithSchema(peerMethods.ByName("Testify")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerCookieHandler := connect.NewUnaryHandler(
-		PeerCookieProcedure,
-		svc.Cookie,
-		connect.WithSchema(peerMethods.ByName("Cookie")),
-		connect.WithHandlerOptions(opts...),
-	)
-	peerClockHandler := connect.NewUnaryHandler(
-		PeerClockProcedure,
-		svc.Clock,
-		connect.WithSchema(peerMethods.ByName("Clock")),
-		connect.WithHandlerOptions(opts...),
-	)
-	return "/parking.v1.Peer/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case PeerHelloProcedure:
-			peerHelloHandler.ServeHTTP(w, r)
-		case PeerHoldProcedure:
-			peerHoldHandler.ServeHTTP(w, r)
-		case PeerDigestProcedure:
-			peerDigestHandler.ServeHTTP(w, r)
-		case PeerPullProcedure:
-			peerPullHandler.ServeHTTP(w, r)
-		case PeerRouteProcedure:
-			peerRouteHandler.ServeHTTP(w, r)
-		case PeerPassProcedure:
-			peerPassHandler.ServeHTTP(w, r)
-		case PeerTakeProcedure:
-			peerTakeHandler.ServeHTTP(w, r)
-		case PeerOrderProcedure:
-			peerOrderHandler.ServeHTTP(w, r)
-		case PeerKillProcedure:
-			peerKillHandler.ServeHTTP(w, r)
-		case PeerHealProcedure:
-			peerHealHandler.ServeHTTP(w, r)
-		case PeerFaultsProcedure:
-			peerFaultsHandler.ServeHTTP(w, r)
-		case PeerPauseProcedure:
-			peerPauseHandler.ServeHTTP(w, r)
-		case PeerResumeProcedure:
-			peerResumeHandler.ServeHTTP(w, r)
-		case PeerTestifyProcedure:
-			peerTestifyHandler.ServeHTTP(w, r)
-		case PeerCookieProcedure:
-			peerCookieHandler.ServeHTTP(w, r)
-		case PeerClockProcedure:
-			peerClockHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
+}
+
+// PeerHoldServerStream is the server stream for the Peer's Hold RPC.
+type PeerHoldServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s PeerHoldServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s PeerHoldServerStream) Send(res *wire.HoldReply) error {
+	return s.stream.Send(res)
+}
+
+// PeerPullServerStream is the server stream for the Peer's Pull RPC.
+type PeerPullServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s PeerPullServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s PeerPullServerStream) Send(res *wire.PullChunk) error {
+	return s.stream.Send(res)
+}
+
+// PeerTestifyServerStream is the server stream for the Peer's Testify RPC.
+type PeerTestifyServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s PeerTestifyServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s PeerTestifyServerStream) Send(res *wire.Testimony) error {
+	return s.stream.Send(res)
 }
 
 // UnimplementedPeerHandler returns CodeUnimplemented from all methods.
 type UnimplementedPeerHandler struct{}
 
-func (UnimplementedPeerHandler) Hello(context.Context, *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Hello is not implemented"))
+func (UnimplementedPeerHandler) Hello(context.Context, *wire.HelloRequest) (*wire.HelloReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Hello is not implemented")
 }
 
-func (UnimplementedPeerHandler) Hold(context.Context, *connect.Request[wire.HoldRequest], *connect.ServerStream[wire.HoldReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Hold is not implemented"))
+func (UnimplementedPeerHandler) Hold(context.Context, *wire.HoldRequest, PeerHoldServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Hold is not implemented")
 }
 
-func (UnimplementedPeerHandler) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Digest is not implemented"))
+func (UnimplementedPeerHandler) Digest(context.Context, *wire.DigestRequest) (*wire.DigestReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Digest is not implemented")
 }
 
-func (UnimplementedPeerHandler) Pull(context.Context, *connect.Request[wire.PullRequest], *connect.ServerStream[wire.PullChunk]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Pull is not implemented"))
+func (UnimplementedPeerHandler) Pull(context.Context, *wire.PullRequest, PeerPullServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Pull is not implemented")
 }
 
-func (UnimplementedPeerHandler) Route(context.Context, *connect.Request[wire.RouteRequest]) (*connect.Response[wire.RouteReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Route is not implemented"))
+func (UnimplementedPeerHandler) Route(context.Context, *wire.RouteRequest) (*wire.RouteReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Route is not implemented")
 }
 
-func (UnimplementedPeerHandler) Pass(context.Context, *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Pass is not implemented"))
+func (UnimplementedPeerHandler) Pass(context.Context, *wire.PassRequest) (*wire.PassReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Pass is not implemented")
 }
 
-func (UnimplementedPeerHandler) Take(context.Context, *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Take is not implemented"))
+func (UnimplementedPeerHandler) Take(context.Context, *wire.TakeRequest) (*wire.TakeReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Take is not implemented")
 }
 
-func (UnimplementedPeerHandler) Order(context.Context, *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Order is not implemented"))
+func (UnimplementedPeerHandler) Order(context.Context, *wire.OrderRequest) (*wire.OrderReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Order is not implemented")
 }
 
-func (UnimplementedPeerHandler) Kill(context.Context, *connect.Request[wire.KillRequest]) (*connect.Response[wire.KillReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Kill is not implemented"))
+func (UnimplementedPeerHandler) Kill(context.Context, *wire.KillRequest) (*wire.KillReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Kill is not implemented")
 }
 
-func (UnimplementedPeerHandler) Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Heal is not implemented"))
+func (UnimplementedPeerHandler) Heal(context.Context, *wire.HealRequest) (*wire.HealReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Heal is not implemented")
 }
 
-func (UnimplementedPeerHandler) Faults(context.Context, *connect.Request[wire.FaultsRequest]) (*connect.Response[wire.FaultsReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Faults is not implemented"))
+func (UnimplementedPeerHandler) Faults(context.Context, *wire.FaultsRequest) (*wire.FaultsReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Faults is not implemented")
 }
 
-func (UnimplementedPeerHandler) Pause(context.Context, *connect.Request[wire.PauseRequest]) (*connect.Response[wire.PauseReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Pause is not implemented"))
+func (UnimplementedPeerHandler) Pause(context.Context, *wire.PauseRequest) (*wire.PauseReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Pause is not implemented")
 }
 
-func (UnimplementedPeerHandler) Resume(context.Context, *connect.Request[wire.ResumeRequest]) (*connect.Response[wire.ResumeReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Resume is not implemented"))
+func (UnimplementedPeerHandler) Resume(context.Context, *wire.ResumeRequest) (*wire.ResumeReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Resume is not implemented")
 }
 
-func (UnimplementedPeerHandler) Testify(context.Context, *connect.Request[wire.TestifyRequest], *connect.ServerStream[wire.Testimony]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Testify is not implemented"))
+func (UnimplementedPeerHandler) Testify(context.Context, *wire.TestifyRequest, PeerTestifyServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Testify is not implemented")
 }
 
-func (UnimplementedPeerHandler) Cookie(context.Context, *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Cookie is not implemented"))
+func (UnimplementedPeerHandler) Cookie(context.Context, *wire.CookieRequest) (*wire.CookieReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Cookie is not implemented")
 }
 
-func (UnimplementedPeerHandler) Clock(context.Context, *connect.Request[wire.ClockRequest]) (*connect.Response[wire.ClockReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Peer.Clock is not implemented"))
+func (UnimplementedPeerHandler) Clock(context.Context, *wire.ClockRequest) (*wire.ClockReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.v1.Peer.Clock is not implemented")
+}
+
+type peerClient struct {
+	client *connect.Client
+}
+
+func (c *peerClient) Hello(ctx context.Context, req *wire.HelloRequest) (*wire.HelloReply, error) {
+	var res wire.HelloReply
+	if err := c.client.CallUnary(ctx, peerHelloSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Hold(ctx context.Context, req *wire.HoldRequest) (PeerHoldClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, peerHoldSpec(), req)
+	if err != nil {
+		return PeerHoldClientStream{}, err
+	}
+	return PeerHoldClientStream{stream: stream}, nil
+}
+
+func (c *peerClient) Digest(ctx context.Context, req *wire.DigestRequest) (*wire.DigestReply, error) {
+	var res wire.DigestReply
+	if err := c.client.CallUnary(ctx, peerDigestSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Pull(ctx context.Context, req *wire.PullRequest) (PeerPullClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, peerPullSpec(), req)
+	if err != nil {
+		return PeerPullClientStream{}, err
+	}
+	return PeerPullClientStream{stream: stream}, nil
+}
+
+func (c *peerClient) Route(ctx context.Context, req *wire.RouteRequest) (*wire.RouteReply, error) {
+	var res wire.RouteReply
+	if err := c.client.CallUnary(ctx, peerRouteSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Pass(ctx context.Context, req *wire.PassRequest) (*wire.PassReply, error) {
+	var res wire.PassReply
+	if err := c.client.CallUnary(ctx, peerPassSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Take(ctx context.Context, req *wire.TakeRequest) (*wire.TakeReply, error) {
+	var res wire.TakeReply
+	if err := c.client.CallUnary(ctx, peerTakeSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Order(ctx context.Context, req *wire.OrderRequest) (*wire.OrderReply, error) {
+	var res wire.OrderReply
+	if err := c.client.CallUnary(ctx, peerOrderSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Kill(ctx context.Context, req *wire.KillRequest) (*wire.KillReply, error) {
+	var res wire.KillReply
+	if err := c.client.CallUnary(ctx, peerKillSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Heal(ctx context.Context, req *wire.HealRequest) (*wire.HealReply, error) {
+	var res wire.HealReply
+	if err := c.client.CallUnary(ctx, peerHealSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Faults(ctx context.Context, req *wire.FaultsRequest) (*wire.FaultsReply, error) {
+	var res wire.FaultsReply
+	if err := c.client.CallUnary(ctx, peerFaultsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Pause(ctx context.Context, req *wire.PauseRequest) (*wire.PauseReply, error) {
+	var res wire.PauseReply
+	if err := c.client.CallUnary(ctx, peerPauseSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Resume(ctx context.Context, req *wire.ResumeRequest) (*wire.ResumeReply, error) {
+	var res wire.ResumeReply
+	if err := c.client.CallUnary(ctx, peerResumeSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Testify(ctx context.Context, req *wire.TestifyRequest) (PeerTestifyClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, peerTestifySpec(), req)
+	if err != nil {
+		return PeerTestifyClientStream{}, err
+	}
+	return PeerTestifyClientStream{stream: stream}, nil
+}
+
+func (c *peerClient) Cookie(ctx context.Context, req *wire.CookieRequest) (*wire.CookieReply, error) {
+	var res wire.CookieReply
+	if err := c.client.CallUnary(ctx, peerCookieSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *peerClient) Clock(ctx context.Context, req *wire.ClockRequest) (*wire.ClockReply, error) {
+	var res wire.ClockReply
+	if err := c.client.CallUnary(ctx, peerClockSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type peerHandler struct{ svc PeerHandler }
+
+func (h peerHandler) hello(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.HelloRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Hello(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) hold(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.HoldRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Hold(ctx, &req, PeerHoldServerStream{stream: stream})
+}
+
+func (h peerHandler) digest(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.DigestRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Digest(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) pull(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.PullRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Pull(ctx, &req, PeerPullServerStream{stream: stream})
+}
+
+func (h peerHandler) route(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.RouteRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Route(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) pass(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.PassRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Pass(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) take(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.TakeRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Take(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) order(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.OrderRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Order(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) kill(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.KillRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Kill(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) heal(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.HealRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Heal(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) faults(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.FaultsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Faults(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) pause(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.PauseRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Pause(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) resume(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.ResumeRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Resume(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) testify(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.TestifyRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Testify(ctx, &req, PeerTestifyServerStream{stream: stream})
+}
+
+func (h peerHandler) cookie(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.CookieRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Cookie(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h peerHandler) clock(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.ClockRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Clock(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
 }

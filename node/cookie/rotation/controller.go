@@ -23,8 +23,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
@@ -242,10 +240,10 @@ type Server struct {
 
 // Cookie applies one step of a rotation. The coordinator is the caller, or this node if ctx carries no caller. Refusals
 // are reported in the reply, so the error is always nil.
-func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
-	in := input{rotation: req.Msg.GetRotation(), coordinator: cmp.Or(peer.Caller(ctx).Name, s.Rotations.cfg.Self)}
+func (s Server) Cookie(ctx context.Context, req *wire.CookieRequest) (*wire.CookieReply, error) {
+	in := input{rotation: req.GetRotation(), coordinator: cmp.Or(peer.Caller(ctx).Name, s.Rotations.cfg.Self)}
 	var err error
-	switch step := req.Msg.GetStep().(type) {
+	switch step := req.GetStep().(type) {
 	case *wire.CookieRequest_Stage:
 		in.kind = stage
 		err = s.Rotations.setCookie(&in, string(step.Stage))
@@ -277,5 +275,5 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 	if saveErr != nil {
 		reply.Why = peer.ValidText(saveErr.Error())
 	}
-	return connect.NewResponse(reply), nil
+	return reply, nil
 }

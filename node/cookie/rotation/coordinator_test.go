@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/lot/wire"
@@ -46,9 +45,9 @@ type fakeClient struct {
 	deaf *bool
 }
 
-func (c fakeClient) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
+func (c fakeClient) Cookie(ctx context.Context, req *wire.CookieRequest) (*wire.CookieReply, error) {
 	if *c.deaf {
-		return nil, connect.NewError(connect.CodeUnavailable, errors.New("lost"))
+		return nil, connect.NewError(connect.CodeUnavailable, "lost")
 	}
 	return Server{Rotations: c.to}.Cookie(ctx, req)
 }

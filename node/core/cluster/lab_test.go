@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/lot/wire"
@@ -58,11 +57,11 @@ func (p *process) set(f func()) {
 	f()
 }
 
-func (p *process) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], s *connect.ServerStream[wire.HoldReply]) error {
+func (p *process) Hold(ctx context.Context, _ *wire.HoldRequest, s wireconnect.PeerHoldServerStream) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.conflict != "" {
-		return connect.NewError(connect.CodeAlreadyExists, errors.New(p.conflict))
+		return connect.NewError(connect.CodeAlreadyExists, p.conflict)
 	}
 	p.streams++
 	p.opened++
@@ -74,14 +73,14 @@ func (p *process) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest]
 	return err
 }
 
-func (p *process) Digest(ctx context.Context, _ *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+func (p *process) Digest(ctx context.Context, _ *wire.DigestRequest) (*wire.DigestReply, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.digests++
 	p.mu.Unlock()
 	wait.For(ctx, p.delay)
 	p.mu.Lock()
-	return connect.NewResponse(&wire.DigestReply{}), nil
+	return &wire.DigestReply{}, nil
 }
 
 type dialer struct{ *simnet.Host }

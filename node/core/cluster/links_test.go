@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot/wire"
 	"parking/node/member"
 )
@@ -125,7 +123,7 @@ func TestCallsDuringRenew(t *testing.T) {
 			client, _ := l.Client("gary")
 			answer := make(chan error, 1)
 			go func() {
-				_, err := client.Digest(l.ctx, connect.NewRequest(&wire.DigestRequest{}))
+				_, err := client.Digest(l.ctx, &wire.DigestRequest{})
 				answer <- err
 			}()
 			l.sleep(time.Second)
@@ -290,7 +288,7 @@ func TestCallsWhileLinksClose(t *testing.T) {
 		const calls = 20
 		failed := make(chan error, 2*calls)
 		call := func() {
-			_, err := client.Digest(l.ctx, connect.NewRequest(&wire.DigestRequest{}))
+			_, err := client.Digest(l.ctx, &wire.DigestRequest{})
 			failed <- err
 		}
 		for range calls {

@@ -8,10 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
 	"parking/node/core/peer"
 	"parking/node/core/wait"
 )
@@ -59,18 +60,18 @@ var errRestarted = errors.New("another process answers")
 
 // holdStream is the client side of [Server.Hold]. It blocks until the stream ends, and reports whether the peer replied.
 func holdStream(ctx context.Context, link *Link) (answered bool, err error) {
-	stream, err := link.Hold(ctx, connect.NewRequest(&wire.HoldRequest{}))
+	stream, err := link.Hold(ctx, &wire.HoldRequest{})
 	if err != nil {
 		return false, err
 	}
-	defer stream.Close()
-	for stream.Receive() {
+	err = peer.Consume(stream, func(*wire.HoldReply) error {
 		answered = true
 		if link.Peer().Incarnation != link.Host.Incarnation {
-			return true, errRestarted
+			return errRestarted
 		}
-	}
-	return answered, stream.Err()
+		return nil
+	})
+	return answered, err
 }
 
 // A Server serves the streams that peers hold open to watch this node.
@@ -85,13 +86,13 @@ type Names interface {
 // Hold sends one reply and then keeps the stream open, so that the watcher notices when this process exits. If the
 // watcher loses its name to another process, Hold fails with AlreadyExists and that process's address, which makes the
 // watcher shut down.
-func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], stream *connect.ServerStream[wire.HoldReply]) error {
+func (s Server) Hold(ctx context.Context, _ *wire.HoldRequest, stream wireconnect.PeerHoldServerStream) error {
 	if err := stream.Send(&wire.HoldReply{}); err != nil {
 		return err
 	}
 	watcher := peer.Caller(ctx)
 	if owner, ok := s.Names.AwaitNameOwner(ctx, lot.Host{Node: watcher.Name, Incarnation: watcher.Incarnation}); ok {
-		return connect.NewError(connect.CodeAlreadyExists, errors.New(owner.Addr))
+		return connect.NewError(connect.CodeAlreadyExists, owner.Addr)
 	}
 	return nil
 }

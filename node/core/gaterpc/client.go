@@ -14,8 +14,6 @@ import (
 	"slices"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
@@ -54,7 +52,7 @@ func (c *Client) Ping(ctx context.Context, node string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	if _, err := link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{})); err != nil {
+	if _, err := link.Digest(ctx, &wire.DigestRequest{}); err != nil {
 		return lot.Refuse(lot.Unreachable, "%s does not answer (%v); "+phrase.TryAgain, node, peer.Cause(err))
 	}
 	return nil
@@ -67,24 +65,24 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	if !ok {
 		return r, gates.ErrElsewhere
 	}
-	reply, err := link.Pass(ctx, connect.NewRequest(&wire.PassRequest{
+	reply, err := link.Pass(ctx, &wire.PassRequest{
 		Gate:    uint32(g),
 		Plate:   string(p.Plate),
 		Out:     p.Out,
 		Version: crdt.EncodeVersion(c.Replica.Version()),
-	}))
+	})
 	if err != nil {
 		return r, c.callError(err, "gate %d on %s was asked", g, node)
 	}
-	ms, err := c.merge(node, reply.Msg.GetDelta())
+	ms, err := c.merge(node, reply.GetDelta())
 	if err != nil && !crdt.Joinable(err) {
 		return r, err
 	}
-	if refusal := decodeResult(reply.Msg.GetResult()); refusal != nil {
+	if refusal := decodeResult(reply.GetResult()); refusal != nil {
 		return r, refusal
 	}
 	r = replica.Receipt(ms)
-	r.Delta = reply.Msg.GetDelta()
+	r.Delta = reply.GetDelta()
 	switch {
 	case err == nil || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return m.Plate == p.Plate }):
 		return r, nil // any skipped mutations weren't needed for this plate
@@ -111,14 +109,14 @@ func (c *Client) sendOrder(ctx context.Context, node string, req *wire.OrderRequ
 	if !ok {
 		return gates.ErrElsewhere
 	}
-	reply, err := link.Order(ctx, connect.NewRequest(req))
+	reply, err := link.Order(ctx, req)
 	if err != nil {
 		return c.callError(err, "gate %d on %s was asked", req.GetGate(), node)
 	}
-	if _, err := c.merge(node, reply.Msg.GetDelta()); !crdt.Joinable(err) {
+	if _, err := c.merge(node, reply.GetDelta()); !crdt.Joinable(err) {
 		return err
 	}
-	return decodeResult(reply.Msg.GetResult())
+	return decodeResult(reply.GetResult())
 }
 
 // Take asks node to claim and start gate g, which this node has already stopped.
@@ -129,21 +127,21 @@ func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason str
 	}
 	ctx, cancel := context.WithTimeout(ctx, gates.CallTimeout)
 	defer cancel()
-	reply, err := link.Take(ctx, connect.NewRequest(&wire.TakeRequest{
+	reply, err := link.Take(ctx, &wire.TakeRequest{
 		Gate:    uint32(g),
 		Reason:  reason,
 		Version: crdt.EncodeVersion(c.Replica.Version()),
-	}))
+	})
 	switch {
 	case errors.Is(err, peer.ErrDial):
 		return r, lot.Refuse(lot.Unreachable, "%s does not answer and did not take gate %d; "+phrase.TryAgain, node, g)
 	case err != nil:
 		return r, c.callError(err, "gate %d was being handed to %s", g, node)
 	}
-	if _, err := c.merge(node, reply.Msg.GetDelta()); !crdt.Joinable(err) {
+	if _, err := c.merge(node, reply.GetDelta()); !crdt.Joinable(err) {
 		return r, err
 	}
-	return lot.Receipt{Delta: reply.Msg.GetDelta()}, decodeResult(reply.Msg.GetResult())
+	return lot.Receipt{Delta: reply.GetDelta()}, decodeResult(reply.GetResult())
 }
 
 // merge decodes a reply's delta and merges it into the ledger. An error that satisfies crdt.Joinable means that

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/gates"
 	"parking/lot"
@@ -91,32 +91,32 @@ type calls struct {
 	node *gateNode
 }
 
-func (c calls) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
-	return connect.NewResponse(&wire.DigestReply{}), nil
+func (c calls) Digest(context.Context, *wire.DigestRequest) (*wire.DigestReply, error) {
+	return &wire.DigestReply{}, nil
 }
 
-func (c calls) Pass(ctx context.Context, r *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
+func (c calls) Pass(ctx context.Context, r *wire.PassRequest) (*wire.PassReply, error) {
 	if c.node.fakeAnswer == nil {
 		return c.Server.Pass(ctx, r)
 	}
 	v, delta, err := c.node.fakeAnswer()
-	return connect.NewResponse(&wire.PassReply{Result: v, Delta: delta}), err
+	return &wire.PassReply{Result: v, Delta: delta}, err
 }
 
-func (c calls) Order(ctx context.Context, r *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
+func (c calls) Order(ctx context.Context, r *wire.OrderRequest) (*wire.OrderReply, error) {
 	if c.node.fakeAnswer == nil {
 		return c.Server.Order(ctx, r)
 	}
 	v, delta, err := c.node.fakeAnswer()
-	return connect.NewResponse(&wire.OrderReply{Result: v, Delta: delta}), err
+	return &wire.OrderReply{Result: v, Delta: delta}, err
 }
 
-func (c calls) Take(ctx context.Context, r *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
+func (c calls) Take(ctx context.Context, r *wire.TakeRequest) (*wire.TakeReply, error) {
 	if c.node.fakeAnswer == nil {
 		return c.Server.Take(ctx, r)
 	}
 	v, delta, err := c.node.fakeAnswer()
-	return connect.NewResponse(&wire.TakeReply{Result: v, Delta: delta}), err
+	return &wire.TakeReply{Result: v, Delta: delta}, err
 }
 
 // gateCount is large enough to include two-digit gates.
@@ -391,7 +391,7 @@ func TestEachAnswerToEachCall(t *testing.T) {
 	own, other := crdt.Encode([]crdt.Mutation{from.Enter(time.Now(), "A", 1)}), crdt.Encode([]crdt.Mutation{from.Enter(time.Now(), "B", 1)})
 	invalid := crdt.Encode([]crdt.Mutation{from.Enter(time.Now(), "x\ny", 1)})
 	ownAndInvalid := crdt.Encode([]crdt.Mutation{from.Enter(time.Now(), "A", 1), from.Enter(time.Now(), "x\ny", 1)})
-	full, lost := lot.Refuse(lot.Full, "the lot is full"), connect.NewError(connect.CodeInternal, errors.New("the answer is lost"))
+	full, lost := lot.Refuse(lot.Full, "the lot is full"), connect.NewError(connect.CodeInternal, "the answer is lost")
 	forged := errors.New("a forged change")
 	withNodes(t, func(t *testing.T, network *simnet.Network, gary, harry, larry *gateNode) {
 		for name, call := range map[string]func(to string) error{

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"log/slog"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/gates"
 	"parking/lot"
@@ -33,24 +33,24 @@ type Server struct {
 }
 
 // Pass sends a vehicle through a local gate, after briefly trying to catch up with the caller.
-func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
-	g := lot.GateID(req.Msg.GetGate())
+func (s Server) Pass(ctx context.Context, req *wire.PassRequest) (*wire.PassReply, error) {
+	g := lot.GateID(req.GetGate())
 	caller := peer.Caller(ctx).Name
-	plate, err := lot.ParsePlate(req.Msg.GetPlate())
+	plate, err := lot.ParsePlate(req.GetPlate())
 	if err != nil {
-		return connect.NewResponse(&wire.PassReply{Result: encodeResult(g, err)}), nil
+		return &wire.PassReply{Result: encodeResult(g, err)}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
-	theirs, err := crdt.DecodeVersion(req.Msg.GetVersion())
+	theirs, err := crdt.DecodeVersion(req.GetVersion())
 	if err != nil {
-		return nil, connect.NewError(connect.CodeInvalidArgument, err)
+		return nil, connect.NewError(connect.CodeInvalidArgument, err.Error())
 	}
 	s.catchUp(ctx, caller, theirs)
 	s.Ledger.Pace(ctx)
-	receipt, err := s.Gates.Keeper.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.Msg.GetOut(), For: caller})
+	receipt, err := s.Gates.Keeper.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.GetOut(), For: caller})
 	s.emitSent(receipt)
-	return connect.NewResponse(&wire.PassReply{Result: encodeResult(g, err), Delta: receipt.Delta}), nil
+	return &wire.PassReply{Result: encodeResult(g, err), Delta: receipt.Delta}, nil
 }
 
 // catchUp waits until the local replica covers the caller's version vector, so that the gate doesn't contradict what
@@ -76,13 +76,13 @@ func (s Server) emitSent(r lot.Receipt) {
 }
 
 // Take completes a handover by claiming and starting a gate that the caller has stopped.
-func (s Server) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
+func (s Server) Take(ctx context.Context, req *wire.TakeRequest) (*wire.TakeReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
-	g := lot.GateID(req.Msg.GetGate())
-	claim, err := s.take(ctx, peer.Caller(ctx).Name, g, req.Msg)
+	g := lot.GateID(req.GetGate())
+	claim, err := s.take(ctx, peer.Caller(ctx).Name, g, req)
 	s.emitSent(claim)
-	return connect.NewResponse(&wire.TakeReply{Result: encodeResult(g, err), Delta: claim.Delta}), nil
+	return &wire.TakeReply{Result: encodeResult(g, err), Delta: claim.Delta}, nil
 }
 
 // take refuses the gate unless it can first catch up with the caller, so that the new owner knows everything the gate
@@ -111,21 +111,21 @@ func (s Server) take(ctx context.Context, caller string, g lot.GateID, req *wire
 }
 
 // Order crashes a local gate or hands it over to another node.
-func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
+func (s Server) Order(ctx context.Context, req *wire.OrderRequest) (*wire.OrderReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
-	g := lot.GateID(req.Msg.GetGate())
+	g := lot.GateID(req.GetGate())
 	var claim lot.Receipt
 	var err error
-	switch o := req.Msg.GetOrder().(type) {
+	switch o := req.GetOrder().(type) {
 	case *wire.OrderRequest_Crash:
 		err = s.Gates.Keeper.Crash(ctx, g)
 	case *wire.OrderRequest_MoveTo:
-		claim, err = s.Gates.HandOver(ctx, g, o.MoveTo, peer.Clip(req.Msg.GetReason()))
+		claim, err = s.Gates.HandOver(ctx, g, o.MoveTo, peer.Clip(req.GetReason()))
 	default:
 		err = lot.Refuse(lot.Usage, "%s does not know this request; give all nodes the same version of parking", s.Replica.Self().Node())
 	}
-	return connect.NewResponse(&wire.OrderReply{Result: encodeResult(g, err), Delta: claim.Delta}), nil
+	return &wire.OrderReply{Result: encodeResult(g, err), Delta: claim.Delta}, nil
 }
 
 func encodeResult(g lot.GateID, err error) *wire.Result {

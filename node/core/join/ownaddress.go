@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot/wire"
 	"parking/node/core/peer"
 )
@@ -51,7 +49,7 @@ func (q *nameQuery) isOwnAddress(ctx context.Context, addrs []string) (bool, err
 		calls.Go(func() {
 			link := peer.NewLink(quickDialer{q.Dialer}, q.credentials, "", addr)
 			defer link.Close()
-			_, _ = link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{})) // only the TLS handshake matters
+			_, _ = link.Digest(ctx, &wire.DigestRequest{}) // only the TLS handshake matters
 			if leadsTo(link, q.self) {
 				found.Store(true)
 			}

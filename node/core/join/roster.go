@@ -7,12 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
 	"parking/node/core/wait"
 	"parking/node/member"
 )
@@ -43,7 +42,7 @@ type reservation struct {
 // reservation, unless another newcomer holds that name. Injected faults don't affect the call.
 //
 // A node that has just started alone delays its reply, so that it doesn't give away names from its old cluster.
-func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
+func (r *Roster) Names(ctx context.Context, req *wire.NamesRequest) (*wire.NamesReply, error) {
 	j := r.Joiner
 	for j.mayBeRedialled() {
 		if !wait.For(ctx, yieldInterval) {
@@ -52,7 +51,7 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 	}
 	// Read the reservations before the view. A reservation ends when its node enters the view, so the opposite order
 	// could miss the name in both.
-	reserved := r.reserve(callerOf(ctx), ipOf(req.Peer().Addr), req.Msg)
+	reserved := r.reserve(callerOf(ctx), ipOf(peer.CallerAddr(ctx)), req)
 	reply := &wire.NamesReply{Reserved: reserved}
 	add := func(m cluster.Member, hasExited bool) {
 		reply.Processes = append(reply.Processes,
@@ -70,7 +69,7 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 	if m := j.joinState.lastReadyCaller.Load(); m != nil && !j.joinState.hasJoined() {
 		add(*m, false)
 	}
-	return connect.NewResponse(reply), nil
+	return reply, nil
 }
 
 // mayBeRedialled reports whether this node started alone so recently that an old cluster on other hosts may still be

@@ -2,13 +2,12 @@ package join
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/lot/wire"
@@ -25,13 +24,13 @@ type Server struct{ Joiner *Joiner }
 // Hello decides whether the caller may join. The caller must have a recent schema, use the same type of ledger, have a
 // name that no other live member has, and advertise an address that the members can reach. A refusal is part of the
 // reply; an error means that this node can't decide yet.
-func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
+func (s Server) Hello(ctx context.Context, req *wire.HelloRequest) (*wire.HelloReply, error) {
 	j := s.Joiner
 	if j.mayLackPeer() { // the caller may be a script too, whose --join address this one has taken
-		return nil, connect.NewError(connect.CodeUnavailable, errors.New("it is a script that is still looking for its own --join node"))
+		return nil, connect.NewError(connect.CodeUnavailable, "it is a script that is still looking for its own --join node")
 	}
 	caller := callerOf(ctx)
-	addr := req.Msg.GetAddr()
+	addr := req.GetAddr()
 	digest := j.Replica.Digest()
 	reply := &wire.HelloReply{
 		Schema:      j.schema,
@@ -45,36 +44,36 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		Digest:      digest[:],
 		LacksLot:    !j.offersLot(),
 	}
-	answer := func(refusal string) (*connect.Response[wire.HelloReply], error) {
+	answer := func(refusal string) (*wire.HelloReply, error) {
 		reply.Refusal = refusal
-		return connect.NewResponse(reply), nil
+		return reply, nil
 	}
-	if why := j.checkSchema(caller.Node, req.Msg.GetSchema()); why != "" {
+	if why := j.checkSchema(caller.Node, req.GetSchema()); why != "" {
 		return answer(why)
 	}
 	if by := j.Rotating(); by != "" && !reply.GetListed() { // a newcomer might hold the outgoing cookie
 		reply.Passing = true
 		return answer("the cluster's cookie is being rotated by " + by + "; start this node again in a moment, with the new one")
 	}
-	if l := req.Msg.GetLedger(); l != j.Kind {
+	if l := req.GetLedger(); l != j.Kind {
 		return answer(fmt.Sprintf("this cluster runs --ledger %[1]s, not %[2]s; "+
 			"start this node with --ledger %[1]s, or %[3]s with --ledger %[2]s", j.Kind, l, j.Self.Node))
 	}
 	if m, _ := j.View.Find(caller.Node); m.Host() != caller || j.isUnreached(caller) {
-		why, err := j.checkAddress(ctx, caller.Node, addr, req.Peer().Addr)
+		why, err := j.checkAddress(ctx, caller.Node, addr, peer.CallerAddr(ctx))
 		if err != nil {
-			return nil, connect.NewError(connect.CodeUnavailable, err)
+			return nil, connect.NewError(connect.CodeUnavailable, err.Error())
 		}
 		if why != "" {
 			return answer(why)
 		}
 	}
-	if req.Msg.GetWantsPull() {
+	if req.GetWantsPull() {
 		j.pullFromCaller(ctx, caller.Node, addr)
 	}
 	owner, taken, err := j.nameOwner(ctx, caller, addr)
 	if err != nil {
-		return nil, connect.NewError(connect.CodeUnavailable, err)
+		return nil, connect.NewError(connect.CodeUnavailable, err.Error())
 	}
 	if taken {
 		reply.Taken = owner.Addr
@@ -84,7 +83,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	if _, err := netip.ParseAddrPort(addr); err == nil {
 		wait.TrySend(j.search.callers, addr) // best effort: the caller will send Hello again
 	}
-	if req.Msg.GetIsStarting() {
+	if req.GetIsStarting() {
 		j.joinState.noteStartingCaller()
 	} else {
 		j.joinState.noteReadyCaller(cluster.Member{Member: member.Member{Name: caller.Node, Addr: addr, Incarnation: caller.Incarnation}})
@@ -194,7 +193,7 @@ func (j *Joiner) isResponding(ctx context.Context, m cluster.Member) (bool, erro
 		defer cancel()
 		link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 		defer link.Close()
-		_, err := link.Digest(asking, connect.NewRequest(&wire.DigestRequest{}))
+		_, err := link.Digest(asking, &wire.DigestRequest{})
 		if err == nil || ctx.Err() == nil {
 			return err == nil && link.Peer().Incarnation == m.Incarnation, nil
 		}

@@ -12,8 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/credential"
@@ -62,8 +60,8 @@ func (s *testServer) takeRefused() []string {
 	return all
 }
 
-func (s *testServer) Digest(ctx context.Context, _ *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
-	return connect.NewResponse(&wire.DigestReply{}), s.digest(ctx)
+func (s *testServer) Digest(ctx context.Context, _ *wire.DigestRequest) (*wire.DigestReply, error) {
+	return &wire.DigestReply{}, s.digest(ctx)
 }
 
 // start runs the server at garysAddress until s.stop is called.
@@ -130,7 +128,7 @@ func withServer(t *testing.T, f func(t *testing.T, s *testServer, larry *testHos
 const garysAddress = "10.0.0.2:7001"
 
 func call(ctx context.Context, l *Link) error {
-	_, err := l.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
+	_, err := l.Digest(ctx, &wire.DigestRequest{})
 	return err
 }
 

@@ -18,7 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/credential"
@@ -116,10 +117,13 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 	}
 	l.HTTP = &http.Client{Transport: conns}
 	l.URL = "https://" + strings.ReplaceAll(addr, "%", "%25") // escape an IPv6 zone
-	// The messages are already compact, so don't advertise gzip.
-	l.PeerClient = wireconnect.NewPeerClient(l.HTTP, l.URL,
-		connect.WithReadMaxBytes(maxMessage), connect.WithAcceptCompression("gzip", nil, nil))
+	l.PeerClient = wireconnect.NewPeerClient(NewClient(l.HTTP, l.URL, maxMessage))
 	return l
+}
+
+// Services returns a client for the peer's other RPC services, such as Census. It accepts replies of any size.
+func (l *Link) Services() *connect.Client {
+	return connect.NewClient(connecthttp.NewTransport(l.HTTP, l.URL, connecthttp.WithReadMaxBytes(0)))
 }
 
 // dialTLS opens a mutually authenticated connection for the given ALPN protocol. Errors wrap ErrDial. The handshake

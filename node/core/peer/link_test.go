@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot/wire"
 	"parking/node/core/credential"
 	"parking/node/core/peer"
@@ -25,7 +23,7 @@ func TestAddressesOfLinks(t *testing.T) {
 	for _, addr := range []string{"10.0.0.1:7001", "[fd00::1]:7001", "[fe80::1%eth0]:7001"} {
 		d := &refusingDialer{}
 		link := peer.NewLink(d, &credential.Certificate{}, "", addr)
-		if _, err := link.Digest(t.Context(), connect.NewRequest(&wire.DigestRequest{})); !errors.Is(err, peer.ErrDial) || d.dialled != addr {
+		if _, err := link.Digest(t.Context(), &wire.DigestRequest{}); !errors.Is(err, peer.ErrDial) || d.dialled != addr {
 			t.Errorf("a call to %s connected to %q: %v", addr, d.dialled, err)
 		}
 		link.Close()

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 
+	"connectrpc.com/connect/v2"
+
 	"parking/lot"
 	"parking/lot/wire"
 )
@@ -42,10 +44,23 @@ func Cause(err error) error {
 			next = all[len(all)-1]
 		}
 		if next == nil {
-			return err
+			break
 		}
 		err = next
 	}
+	if coded, ok := errors.AsType[*connect.Error](err); ok {
+		return errors.New(coded.Message()) // drop the status code prefix
+	}
+	return err
+}
+
+// IsAnswer reports whether an RPC failed with the peer's answer, rather than on the way there or back.
+//
+// [connect.Error.IsRemote] alone can't tell, because it holds for every error from a client. But a failed dial, a broken
+// connection and a done context all leave a local cause, and causes never cross the wire.
+func IsAnswer(err error) bool {
+	coded, ok := errors.AsType[*connect.Error](err)
+	return ok && coded.IsRemote() && coded.Unwrap() == nil
 }
 
 const maxText = 80

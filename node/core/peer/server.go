@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
@@ -48,7 +48,7 @@ type Refuser interface {
 // authenticated peer from [Caller].
 func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, logger *slog.Logger) error {
 	mux := http.NewServeMux()
-	mux.Handle(wireconnect.NewPeerHandler(h.Calls, connect.WithReadMaxBytes(maxMessage)))
+	mux.Handle(NewService(maxMessage, func(rpcs *connect.Server) { wireconnect.RegisterPeerHandler(rpcs, h.Calls) }))
 	for path, service := range h.Services {
 		mux.Handle(path, service)
 	}
@@ -121,6 +121,14 @@ func withCaller(next http.Handler) http.Handler {
 func Caller(ctx context.Context) credential.Identity {
 	id, _ := ctx.Value(callerKey{}).(credential.Identity)
 	return id
+}
+
+// CallerAddr returns the remote address of the connection behind an RPC handler's context, or "" if there is none.
+func CallerAddr(ctx context.Context) string {
+	if call, ok := connect.CallInfoForServerContext(ctx); ok {
+		return call.PeerAddr
+	}
+	return ""
 }
 
 // An errorLog picks rejected TLS handshakes out of the HTTP server's error log, the only place where net/http reports

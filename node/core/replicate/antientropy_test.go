@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"testing"
 	"time"
-
-	"parking/lot/wire/wireconnect"
 )
 
 type silentTransport struct{}
@@ -26,7 +24,7 @@ func TestRegularPullsPassStuckOnes(t *testing.T) {
 		self, writer := m.nodes[0], m.nodes[maxPulls+1]
 		for _, silent := range m.nodes[1 : maxPulls+1] {
 			self.mu.Lock()
-			self.clients[silent.name] = wireconnect.NewPeerClient(&http.Client{Transport: silentTransport{}}, "http://"+silent.name)
+			self.clients[silent.name] = newTestClient(silentTransport{}, silent.name)
 			self.mu.Unlock()
 			self.RequestPull(silent.name)
 		}

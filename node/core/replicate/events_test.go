@@ -6,14 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"connectrpc.com/connect"
 
 	"parking/lot"
 	"parking/lot/crdt"
@@ -30,8 +27,8 @@ type pullHandler struct {
 	caller     string
 }
 
-func (c pullHandler) Pull(_ context.Context, req *connect.Request[wire.PullRequest], stream *connect.ServerStream[wire.PullChunk]) error {
-	return c.replicator.Answer(c.caller, req.Msg, stream.Send)
+func (c pullHandler) Pull(_ context.Context, req *wire.PullRequest, stream wireconnect.PeerPullServerStream) error {
+	return c.replicator.Answer(c.caller, req, stream.Send)
 }
 
 // An eventLog records several replicators' events as strings, omitting times and exact sizes.
@@ -84,8 +81,7 @@ func TestDeltasAreAnnounced(t *testing.T) {
 			return New(Config{Self: name, Interval: time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Log: slog.New(slog.DiscardHandler)}, s, bus, &fakePeers{})
 		}
 		larry, moe := replica("larry", 64), replica("moe", 64)
-		_, handler := wireconnect.NewPeerHandler(pullHandler{replicator: larry, caller: "moe"})
-		client := wireconnect.NewPeerClient(&http.Client{Transport: inMemory{handler}}, "http://larry")
+		client := newTestClient(serveInMemory(pullHandler{replicator: larry, caller: "moe"}), "larry")
 		enter := func(plates ...lot.Plate) []crdt.Mutation {
 			return larry.store.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 				for _, p := range plates {

@@ -4,10 +4,24 @@ import (
 	"context"
 	"io"
 	"net/http"
+
+	"connectrpc.com/connect/v2"
+
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/peer"
 )
 
 // inMemory is an HTTP transport that passes requests directly to a handler.
 type inMemory struct{ http.Handler }
+
+func serveInMemory(calls wireconnect.PeerHandler) inMemory {
+	_, h := peer.NewService(0, func(rpcs *connect.Server) { wireconnect.RegisterPeerHandler(rpcs, calls) })
+	return inMemory{h}
+}
+
+func newTestClient(transport http.RoundTripper, name string) wireconnect.PeerClient {
+	return wireconnect.NewPeerClient(peer.NewClient(&http.Client{Transport: transport}, "http://"+name, 0))
+}
 
 type memoryResponse struct {
 	header http.Header

@@ -14,8 +14,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
@@ -88,8 +86,8 @@ func (n *meshNode) Client(name string) (wireconnect.PeerClient, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.clients[name] == nil {
-		_, h := wireconnect.NewPeerHandler(meshHandler{pullHandler{replicator: to.Replicator, caller: n.name}, to.server()})
-		n.clients[name] = wireconnect.NewPeerClient(&http.Client{Transport: meshTransport{n.mesh, inMemory{h}}}, "http://"+name)
+		server := serveInMemory(meshHandler{pullHandler{replicator: to.Replicator, caller: n.name}, to.server()})
+		n.clients[name] = newTestClient(meshTransport{n.mesh, server}, name)
 	}
 	return n.clients[name], true
 }
@@ -116,7 +114,7 @@ type meshHandler struct {
 	server Server
 }
 
-func (h meshHandler) Digest(ctx context.Context, r *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+func (h meshHandler) Digest(ctx context.Context, r *wire.DigestRequest) (*wire.DigestReply, error) {
 	return h.server.Digest(ctx, r)
 }
 

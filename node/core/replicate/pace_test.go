@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -62,8 +61,7 @@ func TestPaceDoesNotDependOnGossip(t *testing.T) {
 			if p.peer = larry; p == toMoe {
 				p.peer = moe
 			}
-			_, handler := wireconnect.NewPeerHandler(pullHandler{replicator: p.peer, caller: p.self})
-			p.client = wireconnect.NewPeerClient(&http.Client{Transport: inMemory{handler}}, "http://"+p.name)
+			p.client = newTestClient(serveInMemory(pullHandler{replicator: p.peer, caller: p.self}), p.name)
 		}
 		synctest.Wait()
 		if err := moe.PullFrom(ctx, "larry"); err != nil { // the pull reports moe's progress to larry

@@ -13,8 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
@@ -80,21 +78,21 @@ func (l fakeLane) Carry(m *wire.PushRequest, _ time.Duration) error {
 
 func (l fakeLane) Close() {}
 
-func (m *fakePeer) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+func (m *fakePeer) Digest(context.Context, *wire.DigestRequest) (*wire.DigestReply, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.digests++
-	return connect.NewResponse(&wire.DigestReply{Digest: m.digest[:]}), nil
+	return &wire.DigestReply{Digest: m.digest[:]}, nil
 }
 
-func (m *fakePeer) Pull(_ context.Context, r *connect.Request[wire.PullRequest]) (*connect.ServerStreamForClient[wire.PullChunk], error) {
+func (m *fakePeer) Pull(_ context.Context, r *wire.PullRequest) (wireconnect.PeerPullClientStream, error) {
 	if m.onPull != nil {
-		m.onPull(r.Msg)
+		m.onPull(r)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.pulls++
-	return nil, errors.New("not now")
+	return wireconnect.PeerPullClientStream{}, errors.New("not now")
 }
 
 func (m *fakePeer) set(delay time.Duration, err error) {

@@ -16,8 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
@@ -70,8 +68,8 @@ type Server struct {
 }
 
 // Testify streams this node's state or history; see [Auditor.Report].
-func (s Server) Testify(_ context.Context, req *connect.Request[wire.TestifyRequest], stream *connect.ServerStream[wire.Testimony]) error {
-	return s.Auditor.Report(req.Msg, stream.Send)
+func (s Server) Testify(_ context.Context, req *wire.TestifyRequest, stream wireconnect.PeerTestifyServerStream) error {
+	return s.Auditor.Report(req, stream.Send)
 }
 
 // Verdict checks whether the ledger has kept its promises since the cluster started. The evidence comes from all

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
 	"golang.org/x/sync/errgroup"
 
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
@@ -60,22 +60,17 @@ func (a *Auditor) fetchReports(ctx context.Context, req *wire.TestifyRequest, ti
 // fetchReport bypasses injected faults, so that a verdict can see both sides of a partition.
 func (a *Auditor) fetchReport(ctx context.Context, m cluster.Member, req *wire.TestifyRequest) (*nodeReport, error) {
 	r := &nodeReport{}
+	add := func(part *wire.Testimony) error { return r.add(m.Name, part) }
 	if m.Self {
-		return r, a.Report(req, func(part *wire.Testimony) error { return r.add(m.Name, part) })
+		return r, a.Report(req, add)
 	}
 	link := a.Direct.Link(m)
 	defer link.Close()
-	stream, err := link.Testify(ctx, connect.NewRequest(req))
+	stream, err := link.Testify(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	defer stream.Close()
-	for stream.Receive() {
-		if err := r.add(m.Name, stream.Msg()); err != nil {
-			return nil, err
-		}
-	}
-	if err := stream.Err(); err != nil {
+	if err := peer.Consume(stream, add); err != nil {
 		return nil, err
 	}
 	if !req.GetHistory() && r.Digest == "" {

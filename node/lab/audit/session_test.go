@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
@@ -81,12 +79,12 @@ type calls struct {
 	node *node
 }
 
-func (c calls) Testify(ctx context.Context, req *connect.Request[wire.TestifyRequest], stream *connect.ServerStream[wire.Testimony]) error {
+func (c calls) Testify(ctx context.Context, req *wire.TestifyRequest, stream wireconnect.PeerTestifyServerStream) error {
 	c.node.mu.Lock()
 	refuse := c.node.refuse
 	c.node.mu.Unlock()
 	if refuse != nil {
-		if err := refuse(req.Msg); err != nil {
+		if err := refuse(req); err != nil {
 			return err
 		}
 	}

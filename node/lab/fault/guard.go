@@ -2,14 +2,13 @@ package fault
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"sync"
 	"syscall"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/lot/wire"
@@ -26,7 +25,7 @@ const (
 	admitPoll    = 5 * time.Millisecond   // how often Admit rechecks a blocked RPC
 )
 
-var errCut = connect.NewError(connect.CodeUnavailable, errors.New("an injected fault cuts the link"))
+var errCut = connect.NewError(connect.CodeUnavailable, "an injected fault cuts the link")
 
 // A Guard enforces cuts on the receiving side, against peers that missed the fault or have only just started. A peer
 // that knows of a cut enforces it in its own [Transport], so any RPC that still arrives from it is [Direct] and must pass.
@@ -145,44 +144,44 @@ func admit[Request, Reply any](
 }
 
 // Hello tells a joining node to fetch our records first, if there are active faults or tombstones that it may be missing.
-func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
+func (s guardedCalls) Hello(ctx context.Context, r *wire.HelloRequest) (*wire.HelloReply, error) {
 	caller := peer.Caller(ctx)
-	if r.Msg.GetIsStarting() && s.c.hasFaults() {
-		newcomer := endpoint{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name)
+	if r.GetIsStarting() && s.c.hasFaults() {
+		newcomer := endpoint{incarnation: caller.Incarnation, addr: r.GetAddr()}.member(caller.Name)
 		s.c.newcomers.Store(caller.Name, newcomer)
 	}
-	if r.Msg.GetWantsFaults() {
+	if r.GetWantsFaults() {
 		if s.c.hasFaults() || s.c.hasUpdatesFor(caller.Incarnation) {
-			return connect.NewResponse(&wire.HelloReply{Schema: wire.Schema, Node: s.c.cfg.Self, HasFaults: true}), nil
+			return &wire.HelloReply{Schema: wire.Schema, Node: s.c.cfg.Self, HasFaults: true}, nil
 		}
 	}
 	return admit(ctx, s.Guard, s.PeerHandler.Hello, r)
 }
 
-func (s guardedCalls) Digest(ctx context.Context, r *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+func (s guardedCalls) Digest(ctx context.Context, r *wire.DigestRequest) (*wire.DigestReply, error) {
 	return admit(ctx, s.Guard, s.PeerHandler.Digest, r)
 }
 
-func (s guardedCalls) Pull(ctx context.Context, r *connect.Request[wire.PullRequest], to *connect.ServerStream[wire.PullChunk]) error {
+func (s guardedCalls) Pull(ctx context.Context, r *wire.PullRequest, to wireconnect.PeerPullServerStream) error {
 	if err := s.Admit(ctx); err != nil {
 		return err
 	}
 	return s.PeerHandler.Pull(ctx, r, to)
 }
 
-func (s guardedCalls) Pass(ctx context.Context, r *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
+func (s guardedCalls) Pass(ctx context.Context, r *wire.PassRequest) (*wire.PassReply, error) {
 	return admit(ctx, s.Guard, s.PeerHandler.Pass, r)
 }
 
-func (s guardedCalls) Take(ctx context.Context, r *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
+func (s guardedCalls) Take(ctx context.Context, r *wire.TakeRequest) (*wire.TakeReply, error) {
 	return admit(ctx, s.Guard, s.PeerHandler.Take, r)
 }
 
-func (s guardedCalls) Order(ctx context.Context, r *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
+func (s guardedCalls) Order(ctx context.Context, r *wire.OrderRequest) (*wire.OrderReply, error) {
 	return admit(ctx, s.Guard, s.PeerHandler.Order, r)
 }
 
-func (s guardedCalls) Cookie(ctx context.Context, r *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
+func (s guardedCalls) Cookie(ctx context.Context, r *wire.CookieRequest) (*wire.CookieReply, error) {
 	return admit(ctx, s.Guard, s.PeerHandler.Cookie, r)
 }
 

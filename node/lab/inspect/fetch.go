@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
@@ -29,14 +27,14 @@ func fetchReplica(
 ) (theirs peerReplica, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("%s takes too long to answer", name))
 	defer cancel()
-	reply, err := client.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
+	reply, err := client.Digest(ctx, &wire.DigestRequest{})
 	if err != nil {
 		return theirs, err
 	}
-	if len(reply.Msg.GetDigest()) != len(theirs.digest) {
+	if len(reply.GetDigest()) != len(theirs.digest) {
 		return theirs, crdt.ErrMalformed
 	}
-	theirs.digest = crdt.Digest(reply.Msg.GetDigest())
+	theirs.digest = crdt.Digest(reply.GetDigest())
 	theirs.isSame = theirs.digest == ours.Digest()
 	if theirs.isSame {
 		return theirs, nil

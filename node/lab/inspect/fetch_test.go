@@ -12,15 +12,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"connectrpc.com/connect/v2"
+
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
+	"parking/node/core/peer"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/event"
-
-	"connectrpc.com/connect"
 )
 
 // A faultyPeer is a stub peer that can violate the protocol.
@@ -30,11 +31,11 @@ type faultyPeer struct {
 	pull   func(ctx context.Context, send func(*wire.PullChunk) error) error
 }
 
-func (s faultyPeer) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
-	return connect.NewResponse(&wire.DigestReply{Digest: s.digest}), nil
+func (s faultyPeer) Digest(context.Context, *wire.DigestRequest) (*wire.DigestReply, error) {
+	return &wire.DigestReply{Digest: s.digest}, nil
 }
 
-func (s faultyPeer) Pull(ctx context.Context, _ *connect.Request[wire.PullRequest], stream *connect.ServerStream[wire.PullChunk]) error {
+func (s faultyPeer) Pull(ctx context.Context, _ *wire.PullRequest, stream wireconnect.PeerPullServerStream) error {
 	return s.pull(ctx, stream.Send)
 }
 
@@ -129,8 +130,7 @@ func TestLookWithWrongAnswers(t *testing.T) {
 					return []crdt.Mutation{d.Enter(time.Now(), "MINE", 1)}
 				})
 				before := s.Digest()
-				_, handler := wireconnect.NewPeerHandler(tc.peer)
-				client := wireconnect.NewPeerClient(&http.Client{Transport: inMemory{handler}}, "http://larry")
+				client := newTestClient(tc.peer, "larry")
 				begin := time.Now()
 				_, err := fetchReplica(t.Context(), s, client, "larry", new(collector))
 				if err == nil || !strings.Contains(err.Error(), tc.text) {
@@ -156,12 +156,12 @@ type replicaPeer struct {
 	replicate.Server
 }
 
-func (p replicaPeer) Digest(ctx context.Context, r *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+func (p replicaPeer) Digest(ctx context.Context, r *wire.DigestRequest) (*wire.DigestReply, error) {
 	return p.Server.Digest(ctx, r)
 }
 
-func (p replicaPeer) Pull(_ context.Context, r *connect.Request[wire.PullRequest], stream *connect.ServerStream[wire.PullChunk]) error {
-	return p.Replicator.Answer("larry", r.Msg, stream.Send)
+func (p replicaPeer) Pull(_ context.Context, r *wire.PullRequest, stream wireconnect.PeerPullServerStream) error {
+	return p.Replicator.Answer("larry", r, stream.Send)
 }
 
 // Successive diffs must find exactly the changes that only one replica holds, without modifying either replica.
@@ -169,8 +169,7 @@ func TestLookFindsDifferences(t *testing.T) {
 	larry, _ := newTestLedger("larry")
 	moe, bus := newTestLedger("moe")
 	server := replicate.Server{Replicator: replicate.New(replicate.Config{Self: "moe", Log: slog.New(slog.DiscardHandler)}, moe, bus, noPeers{})}
-	_, handler := wireconnect.NewPeerHandler(replicaPeer{Server: server})
-	client := wireconnect.NewPeerClient(&http.Client{Transport: inMemory{handler}}, "http://moe")
+	client := newTestClient(replicaPeer{Server: server}, "moe")
 	enter := func(l *replica.Store, text string, count int) {
 		l.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 			for i := range count {
@@ -206,4 +205,10 @@ func TestLookFindsDifferences(t *testing.T) {
 			}
 		}
 	}
+}
+
+// newTestClient returns a client whose RPCs are served in memory by calls.
+func newTestClient(calls wireconnect.PeerHandler, name string) wireconnect.PeerClient {
+	_, h := peer.NewService(0, func(rpcs *connect.Server) { wireconnect.RegisterPeerHandler(rpcs, calls) })
+	return wireconnect.NewPeerClient(peer.NewClient(&http.Client{Transport: inMemory{h}}, "http://"+name, 0))
 }

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/node/core/wait"
@@ -326,7 +326,7 @@ func TestHubMeetsOldVersion(t *testing.T) {
 		gary.Dead = ended.Load
 		gary.Events = func(context.Context, bool, func([]*Event, time.Time) error) error {
 			attempts.Add(1)
-			return connect.NewError(connect.CodeUnimplemented, errors.New("404 Not Found"))
+			return connect.NewError(connect.CodeUnimplemented, "404 Not Found")
 		}
 		larry, _ := newTestNode("larry").source()
 		h := newTestHub(t, larry)

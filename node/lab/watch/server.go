@@ -8,9 +8,10 @@ import (
 	"net/http"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
+	"parking/node/core/peer"
 	"parking/node/lab/watch/wire"
 	"parking/node/lab/watch/wire/wireconnect"
 )
@@ -27,15 +28,13 @@ const maxMessage = 4 << 20
 
 // Handler returns the service's HTTP handler and the path to mount it on.
 func (s Server) Handler() (path string, h http.Handler) {
-	return wireconnect.NewWatchHandler(service{s}, connect.WithReadMaxBytes(1<<16))
+	return peer.NewService(1<<16, func(rpcs *connect.Server) { wireconnect.RegisterWatchHandler(rpcs, service{s}) })
 }
 
 type service struct{ Server }
 
-func (s service) Events(
-	ctx context.Context, req *connect.Request[wire.EventsRequest], stream *connect.ServerStream[wire.EventsReply],
-) error {
-	return s.Tracer.Follow(ctx, !req.Msg.GetOmitDetails(), func(events []*Event, now time.Time) error {
+func (s service) Events(ctx context.Context, req *wire.EventsRequest, stream wireconnect.WatchEventsServerStream) error {
+	return s.Tracer.Follow(ctx, !req.GetOmitDetails(), func(events []*Event, now time.Time) error {
 		reply := &wire.EventsReply{NowUs: now.UnixMicro()}
 		for _, e := range events {
 			reply.Events = append(reply.Events, e.encode()...)
@@ -44,9 +43,9 @@ func (s service) Events(
 	})
 }
 
-func (s service) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest]) (*connect.Response[wire.ExecReply], error) {
-	answer, code := s.Server.Exec(ctx, req.Msg.GetLine())
-	return connect.NewResponse(&wire.ExecReply{Answer: answer, Code: string(code)}), nil
+func (s service) Exec(ctx context.Context, req *wire.ExecRequest) (*wire.ExecReply, error) {
+	answer, code := s.Server.Exec(ctx, req.GetLine())
+	return &wire.ExecReply{Answer: answer, Code: string(code)}, nil
 }
 
 // A Client calls another process's [Server].
@@ -54,30 +53,22 @@ type Client struct{ rpc wireconnect.WatchClient }
 
 // NewClient returns a client for the server at url.
 func NewClient(c *http.Client, url string) Client {
-	noGzip := connect.WithAcceptCompression("gzip", nil, nil)
-	return Client{wireconnect.NewWatchClient(c, url, connect.WithReadMaxBytes(maxMessage), noGzip)}
+	return Client{wireconnect.NewWatchClient(peer.NewClient(c, url, maxMessage))}
 }
 
 // Events implements [Source.Events] for a remote process.
 func (c Client) Events(ctx context.Context, withDetails bool, receive func(events []*Event, now time.Time) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := c.rpc.Events(ctx, connect.NewRequest(&wire.EventsRequest{OmitDetails: !withDetails}))
+	stream, err := c.rpc.Events(ctx, &wire.EventsRequest{OmitDetails: !withDetails})
 	if err != nil {
 		return err
 	}
-	defer stream.Close()
-	defer cancel() // abort the call before Close runs
-	for stream.Receive() {
-		events, err := decode(stream.Msg().GetEvents())
+	return peer.Consume(stream, func(reply *wire.EventsReply) error {
+		events, err := decode(reply.GetEvents())
 		if err != nil {
 			return err
 		}
-		if err := receive(events, time.UnixMicro(stream.Msg().GetNowUs())); err != nil {
-			return err
-		}
-	}
-	return stream.Err()
+		return receive(events, time.UnixMicro(reply.GetNowUs()))
+	})
 }
 
 func decode(lines []byte) (events []*Event, err error) {
@@ -93,9 +84,9 @@ func decode(lines []byte) (events []*Event, err error) {
 
 // Exec runs a command on the remote node. A failed command sets code; err is for a failed RPC.
 func (c Client) Exec(ctx context.Context, line string) (answer string, code lot.Code, err error) {
-	reply, err := c.rpc.Exec(ctx, connect.NewRequest(&wire.ExecRequest{Line: line}))
+	reply, err := c.rpc.Exec(ctx, &wire.ExecRequest{Line: line})
 	if err != nil {
 		return "", "", err
 	}
-	return reply.Msg.GetAnswer(), lot.Code(reply.Msg.GetCode()), nil
+	return reply.GetAnswer(), lot.Code(reply.GetCode()), nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"golang.org/x/sync/errgroup"
 
 	"parking/node"
@@ -15,8 +15,7 @@ import (
 // maxClients is the limit per Clients RPC.
 const maxClients = 4096
 
-func (s *server) Clients(ctx context.Context, req *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error) {
-	m := req.Msg
+func (s *server) Clients(ctx context.Context, m *wire.ClientsRequest) (*wire.ClientsReply, error) {
 	if err := checkPlates(m.GetFirst(), m.GetClients(), maxClients); err != nil {
 		return nil, err
 	}
@@ -36,10 +35,10 @@ func (s *server) Clients(ctx context.Context, req *connect.Request[wire.ClientsR
 		})
 	}
 	if err := group.Wait(); err != nil {
-		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
+		return nil, connect.NewError(connect.CodeFailedPrecondition, err.Error())
 	}
 	elapsed := time.Since(begin)
-	return connect.NewResponse(&wire.ClientsReply{Latencies: slices.Concat(all...), Elapsed: uint64(elapsed)}), nil
+	return &wire.ClientsReply{Latencies: slices.Concat(all...), Elapsed: uint64(elapsed)}, nil
 }
 
 // runClient calls request in a closed loop until it reaches end or limit, and returns the latencies in nanoseconds.

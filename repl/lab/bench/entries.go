@@ -7,13 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"golang.org/x/sync/errgroup"
 
 	"parking/lot"
 	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/repl/lab/bench/wire"
+	"parking/repl/lab/bench/wire/wireconnect"
 )
 
 const (
@@ -26,10 +27,7 @@ const (
 	pollInterval = 100 * time.Millisecond
 )
 
-func (s *server) Entries(
-	ctx context.Context, req *connect.Request[wire.EntriesRequest], stream *connect.ServerStream[wire.EntriesReply],
-) error {
-	m := req.Msg
+func (s *server) Entries(ctx context.Context, m *wire.EntriesRequest, stream wireconnect.BenchEntriesServerStream) error {
 	if err := checkPlates(m.GetFirst(), m.GetCount(), maxEntries); err != nil {
 		return err
 	}
@@ -72,7 +70,7 @@ func (s *server) scanLot(a *arrivals) {
 func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *arrivals) error {
 	timer, err := newPreciseTimer()
 	if err != nil {
-		return connect.NewError(connect.CodeUnavailable, err)
+		return connect.NewError(connect.CodeUnavailable, err.Error())
 	}
 	defer timer.close()
 	stride := uint64(max(1, m.GetStride()))
@@ -83,7 +81,7 @@ func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *a
 		}
 		number := m.GetFirst() + i
 		if _, err := s.node.Track(ctx, s.newEntry(m.GetPrefix(), number)); err != nil {
-			return connect.NewError(connect.CodeFailedPrecondition, err)
+			return connect.NewError(connect.CodeFailedPrecondition, err.Error())
 		}
 		a.add(number, time.Now(), false)
 	}

@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"io"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"github.com/tidwall/gjson"
 
 	"parking/lot"
+	"parking/node/core/peer"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/lab/bench/wire"
@@ -28,13 +29,12 @@ type instance struct {
 }
 
 func newInstance(client *attach.Client, pid int, proc *process.Node) *instance {
-	noGzip := connect.WithAcceptCompression("gzip", nil, nil) // compression doesn't pay on a local socket
 	return &instance{
 		name:   client.Node,
 		pid:    pid,
 		proc:   proc,
 		client: client,
-		rpc:    wireconnect.NewBenchClient(client.HTTP, attach.BaseURL, noGzip),
+		rpc:    wireconnect.NewBenchClient(peer.NewClient(client.HTTP, attach.BaseURL, 0)),
 	}
 }
 
@@ -59,35 +59,32 @@ func (m *instance) callError(ctx context.Context, err error) error {
 // recordMovements records entries for count consecutive plates, or exits if out is set. Exits of absent vehicles are
 // skipped and don't count toward moved.
 func (m *instance) recordMovements(ctx context.Context, prefix string, first uint64, count int, out bool) (moved int, err error) {
-	reply, err := m.rpc.Load(ctx, connect.NewRequest(&wire.LoadRequest{Prefix: prefix, First: first, Count: uint32(count), Out: out}))
+	reply, err := m.rpc.Load(ctx, &wire.LoadRequest{Prefix: prefix, First: first, Count: uint32(count), Out: out})
 	if err != nil {
 		return 0, m.callError(ctx, err)
 	}
-	return int(reply.Msg.GetMoved()), nil
+	return int(reply.GetMoved()), nil
 }
 
 func (m *instance) fetchStats(ctx context.Context) (*wire.StatsReply, error) {
-	reply, err := m.rpc.Stats(ctx, connect.NewRequest(&wire.StatsRequest{}))
+	reply, err := m.rpc.Stats(ctx, &wire.StatsRequest{})
 	if err != nil {
 		return nil, m.callError(ctx, err)
 	}
-	return reply.Msg, nil
+	return reply, nil
 }
 
 // receiveEntries makes an Entries RPC and calls handle for each streamed reply.
 func (m *instance) receiveEntries(ctx context.Context, req *wire.EntriesRequest, handle func(*wire.EntriesReply)) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := m.rpc.Entries(ctx, connect.NewRequest(req))
+	stream, err := m.rpc.Entries(ctx, req)
 	if err != nil {
 		return m.callError(ctx, err)
 	}
-	defer stream.Close()
-	defer cancel() // must run before Close, which would otherwise drain the stream
-	for stream.Receive() {
-		handle(stream.Msg())
-	}
-	return m.callError(ctx, stream.Err())
+	err = peer.Consume(stream, func(reply *wire.EntriesReply) error {
+		handle(reply)
+		return nil
+	})
+	return m.callError(ctx, err)
 }
 
 // query runs a prompt command on the node and parses its JSON output, even if the command fails.

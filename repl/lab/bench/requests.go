@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/repl"
 	"parking/repl/lab/bench/wire"
 )
@@ -54,13 +52,13 @@ func (t *trial) runClients(ctx context.Context, m *instance, at string, clients 
 	if _, _, err := t.measureUsage(ctx, t.members); err != nil {
 		return err
 	}
-	reply, err := m.rpc.Clients(ctx, connect.NewRequest(&wire.ClientsRequest{
+	reply, err := m.rpc.Clients(ctx, &wire.ClientsRequest{
 		Clients:  uint32(clients),
 		Duration: uint64(duration),
 		Reads:    reads,
 		Prefix:   t.prefix,
 		First:    t.reservePlates(clients),
-	}))
+	})
 	if err != nil {
 		return m.callError(ctx, err)
 	}
@@ -68,13 +66,13 @@ func (t *trial) runClients(ctx context.Context, m *instance, at string, clients 
 	if err != nil {
 		return err
 	}
-	latencies := reply.Msg.GetLatencies()
+	latencies := reply.GetLatencies()
 	for _, l := range latencies {
 		t.addLatency(fmt.Sprintf("a %s %s, %s", unit, at, repl.Count(clients, "client")), time.Duration(l))
 	}
 	if clients > 1 {
 		count := float64(len(latencies))
-		t.addValue(unit+"s "+at, unit+"s/s", count/time.Duration(reply.Msg.GetElapsed()).Seconds())
+		t.addValue(unit+"s "+at, unit+"s/s", count/time.Duration(reply.GetElapsed()).Seconds())
 		t.addValue("CPU per "+unit+" "+at+", all nodes", "s", total.cpu/count)
 	}
 	return nil

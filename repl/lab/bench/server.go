@@ -2,17 +2,17 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/peer"
 	"parking/node/event"
 	"parking/node/member"
 	"parking/repl/lab/bench/wire"
@@ -43,7 +43,7 @@ func Handler(n *node.Node, version string) (path string, h http.Handler) {
 			settleGates()
 		}
 	})
-	return wireconnect.NewBenchHandler(s, connect.WithReadMaxBytes(1<<16))
+	return peer.NewService(1<<16, func(rpcs *connect.Server) { wireconnect.RegisterBenchHandler(rpcs, s) })
 }
 
 // server implements the Bench service. The RPCs are documented in bench.proto.
@@ -64,14 +64,12 @@ func (s *server) newEntry(prefix string, number uint64) node.Movement {
 // checkPlates rejects a range that is longer than maxCount or could overflow a plate's six digits.
 func checkPlates(first uint64, count uint32, maxCount int) error {
 	if int(count) > maxCount || first >= platesPerPrefix-uint64(maxCount) {
-		return connect.NewError(connect.CodeInvalidArgument,
-			fmt.Errorf("%d plates from number %d on are too many for one call", count, first))
+		return connect.Errorf(connect.CodeInvalidArgument, "%d plates from number %d on are too many for one call", count, first)
 	}
 	return nil
 }
 
-func (s *server) Load(ctx context.Context, req *connect.Request[wire.LoadRequest]) (*connect.Response[wire.LoadReply], error) {
-	m := req.Msg
+func (s *server) Load(ctx context.Context, m *wire.LoadRequest) (*wire.LoadReply, error) {
 	if err := checkPlates(m.GetFirst(), m.GetCount(), maxBatch); err != nil {
 		return nil, err
 	}
@@ -88,13 +86,13 @@ func (s *server) Load(ctx context.Context, req *connect.Request[wire.LoadRequest
 	}
 	if len(moves) > 0 {
 		if _, err := s.node.Track(ctx, moves...); err != nil {
-			return nil, connect.NewError(connect.CodeFailedPrecondition, err)
+			return nil, connect.NewError(connect.CodeFailedPrecondition, err.Error())
 		}
 	}
-	return connect.NewResponse(&wire.LoadReply{Moved: uint32(len(moves))}), nil
+	return &wire.LoadReply{Moved: uint32(len(moves))}, nil
 }
 
-func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error) {
+func (s *server) Stats(context.Context, *wire.StatsRequest) (*wire.StatsReply, error) {
 	now := s.node.Status()
 	m := &wire.StatsReply{
 		Node:     now.Node,
@@ -125,7 +123,7 @@ func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*c
 	// Read the times after the state. Otherwise a gate that starts during this call would be reported with an earlier time.
 	m.Settled = s.settled.Load()
 	m.GatesSettled = s.gatesSettled.Load()
-	return connect.NewResponse(m), nil
+	return m, nil
 }
 
 // unixNano returns t in Unix nanoseconds, or 0 for the zero time.

@@ -8,196 +8,270 @@
 package wireconnect
 
 import (
-	connect "connectrpc.com/connect"
+	connect "connectrpc.com/connect/v2"
 	context "context"
-	errors "errors"
-	http "net/http"
 	wire "parking/repl/attach/wire"
-	strings "strings"
+	sync "sync"
 )
-
-// This is a compile-time assertion to ensure that this generated file and the connect package are
-// compatible. If you get a compiler error that this constant is not defined, this code was
-// generated with a version of connect newer than the one compiled into your binary. You can fix the
-// problem by either regenerating this code with an older version of connect or updating the connect
-// version compiled into your binary.
-const _ = connect.IsAtLeastVersion1_13_0
 
 const (
 	// TerminalName is the fully-qualified name of the Terminal service.
 	TerminalName = "parking.attach.v1.Terminal"
 )
 
-// These constants are the fully-qualified names of the RPCs defined in this package. They're
-// exposed at runtime as Spec.Procedure and as the final two segments of the HTTP route.
+// These constants are the procedure names of the RPCs defined in this package. They're exposed at
+// runtime as Spec.Procedure and as the final two segments of the HTTP route.
 //
 // Note that these are different from the fully-qualified method names used by
 // google.golang.org/protobuf/reflect/protoreflect. To convert from these constants to
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
-	// TerminalWhoProcedure is the fully-qualified name of the Terminal's Who RPC.
+	// TerminalWhoProcedure is the procedure name of the Terminal's Who RPC.
 	TerminalWhoProcedure = "/parking.attach.v1.Terminal/Who"
-	// TerminalExecProcedure is the fully-qualified name of the Terminal's Exec RPC.
+	// TerminalExecProcedure is the procedure name of the Terminal's Exec RPC.
 	TerminalExecProcedure = "/parking.attach.v1.Terminal/Exec"
-	// TerminalWatchProcedure is the fully-qualified name of the Terminal's Watch RPC.
+	// TerminalWatchProcedure is the procedure name of the Terminal's Watch RPC.
 	TerminalWatchProcedure = "/parking.attach.v1.Terminal/Watch"
-	// TerminalCompleteProcedure is the fully-qualified name of the Terminal's Complete RPC.
+	// TerminalCompleteProcedure is the procedure name of the Terminal's Complete RPC.
 	TerminalCompleteProcedure = "/parking.attach.v1.Terminal/Complete"
+)
+
+var (
+	terminalWhoSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_repl_attach_attach_proto.Services().ByName("Terminal").Methods().ByName("Who"),
+			Procedure:  TerminalWhoProcedure,
+		}
+	})
+	terminalExecSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_repl_attach_attach_proto.Services().ByName("Terminal").Methods().ByName("Exec"),
+			Procedure:  TerminalExecProcedure,
+		}
+	})
+	terminalWatchSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_repl_attach_attach_proto.Services().ByName("Terminal").Methods().ByName("Watch"),
+			Procedure:  TerminalWatchProcedure,
+		}
+	})
+	terminalCompleteSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_repl_attach_attach_proto.Services().ByName("Terminal").Methods().ByName("Complete"),
+			Procedure:  TerminalCompleteProcedure,
+		}
+	})
 )
 
 // TerminalClient is a client for the parking.attach.v1.Terminal service.
 type TerminalClient interface {
 	// Who returns the node's identity, readiness and member list.
-	Who(context.Context, *connect.Request[wire.WhoRequest]) (*connect.Response[wire.WhoReply], error)
+	Who(context.Context, *wire.WhoRequest) (*wire.WhoReply, error)
 	// Exec runs one command line. Cancelling the call cancels the command.
-	Exec(context.Context, *connect.Request[wire.ExecRequest]) (*connect.ServerStreamForClient[wire.ExecReply], error)
+	Exec(context.Context, *wire.ExecRequest) (TerminalExecClientStream, error)
 	// Watch streams the node's events. The first reply has no line; it acknowledges the subscription.
-	Watch(context.Context, *connect.Request[wire.WatchRequest]) (*connect.ServerStreamForClient[wire.WatchReply], error)
+	Watch(context.Context, *wire.WatchRequest) (TerminalWatchClientStream, error)
 	// Complete returns completions for a partial command line.
-	Complete(context.Context, *connect.Request[wire.CompleteRequest]) (*connect.Response[wire.CompleteReply], error)
+	Complete(context.Context, *wire.CompleteRequest) (*wire.CompleteReply, error)
 }
 
-// NewTerminalClient constructs a client for the parking.attach.v1.Terminal service. By default, it
-// uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewTerminalClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) TerminalClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	terminalMethods := wire.File_repl_attach_attach_proto.Services().ByName("Terminal").Methods()
-	return &terminalClient{
-		who: connect.NewClient[wire.WhoRequest, wire.WhoReply](
-			httpClient,
-			baseURL+TerminalWhoProcedure,
-			connect.WithSchema(terminalMethods.ByName("Who")),
-			connect.WithClientOptions(opts...),
-		),
-		exec: connect.NewClient[wire.ExecRequest, wire.ExecReply](
-			httpClient,
-			baseURL+TerminalExecProcedure,
-			connect.WithSchema(terminalMethods.ByName("Exec")),
-			connect.WithClientOptions(opts...),
-		),
-		watch: connect.NewClient[wire.WatchRequest, wire.WatchReply](
-			httpClient,
-			baseURL+TerminalWatchProcedure,
-			connect.WithSchema(terminalMethods.ByName("Watch")),
-			connect.WithClientOptions(opts...),
-		),
-		complete: connect.NewClient[wire.CompleteRequest, wire.CompleteReply](
-			httpClient,
-			baseURL+TerminalCompleteProcedure,
-			connect.WithSchema(terminalMethods.ByName("Complete")),
-			connect.WithClientOptions(opts...),
-		),
+// NewTerminalClient constructs a client for the parking.attach.v1.Terminal service. Multiple
+// service clients may share a single connect.Client.
+func NewTerminalClient(client *connect.Client) TerminalClient {
+	return &terminalClient{client: client}
+}
+
+// TerminalExecClientStream is the client stream for the Terminal's Exec RPC.
+type TerminalExecClientStream struct {
+	stream connect.ClientStream
+}
+
+// Receive returns the next response message from the server.
+func (s TerminalExecClientStream) Receive() (*wire.ExecReply, error) {
+	var res wire.ExecReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
+	return &res, nil
 }
 
-// terminalClient implements TerminalClient.
-type terminalClient struct {
-	who      *connect.Client[wire.WhoRequest, wire.WhoReply]
-	exec     *connect.Client[wire.ExecRequest, wire.ExecReply]
-	watch    *connect.Client[wire.WatchRequest, wire.WatchReply]
-	complete *connect.Client[wire.CompleteRequest, wire.CompleteReply]
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s TerminalExecClientStream) Close() error {
+	return s.stream.Close()
 }
 
-// Who calls parking.attach.v1.Terminal.Who.
-func (c *terminalClient) Who(ctx context.Context, req *connect.Request[wire.WhoRequest]) (*connect.Response[wire.WhoReply], error) {
-	return c.who.CallUnary(ctx, req)
+// TerminalWatchClientStream is the client stream for the Terminal's Watch RPC.
+type TerminalWatchClientStream struct {
+	stream connect.ClientStream
 }
 
-// Exec calls parking.attach.v1.Terminal.Exec.
-func (c *terminalClient) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest]) (*connect.ServerStreamForClient[wire.ExecReply], error) {
-	return c.exec.CallServerStream(ctx, req)
+// Receive returns the next response message from the server.
+func (s TerminalWatchClientStream) Receive() (*wire.WatchReply, error) {
+	var res wire.WatchReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
+	}
+	return &res, nil
 }
 
-// Watch calls parking.attach.v1.Terminal.Watch.
-func (c *terminalClient) Watch(ctx context.Context, req *connect.Request[wire.WatchRequest]) (*connect.ServerStreamForClient[wire.WatchReply], error) {
-	return c.watch.CallServerStream(ctx, req)
-}
-
-// Complete calls parking.attach.v1.Terminal.Complete.
-func (c *terminalClient) Complete(ctx context.Context, req *connect.Request[wire.CompleteRequest]) (*connect.Response[wire.CompleteReply], error) {
-	return c.complete.CallUnary(ctx, req)
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s TerminalWatchClientStream) Close() error {
+	return s.stream.Close()
 }
 
 // TerminalHandler is an implementation of the parking.attach.v1.Terminal service.
 type TerminalHandler interface {
 	// Who returns the node's identity, readiness and member list.
-	Who(context.Context, *connect.Request[wire.WhoRequest]) (*connect.Response[wire.WhoReply], error)
+	Who(context.Context, *wire.WhoRequest) (*wire.WhoReply, error)
 	// Exec runs one command line. Cancelling the call cancels the command.
-	Exec(context.Context, *connect.Request[wire.ExecRequest], *connect.ServerStream[wire.ExecReply]) error
+	Exec(context.Context, *wire.ExecRequest, TerminalExecServerStream) error
 	// Watch streams the node's events. The first reply has no line; it acknowledges the subscription.
-	Watch(context.Context, *connect.Request[wire.WatchRequest], *connect.ServerStream[wire.WatchReply]) error
+	Watch(context.Context, *wire.WatchRequest, TerminalWatchServerStream) error
 	// Complete returns completions for a partial command line.
-	Complete(context.Context, *connect.Request[wire.CompleteRequest]) (*connect.Response[wire.CompleteReply], error)
+	Complete(context.Context, *wire.CompleteRequest) (*wire.CompleteReply, error)
 }
 
-// NewTerminalHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewTerminalHandler(svc TerminalHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	terminalMethods := wire.File_repl_attach_attach_proto.Services().ByName("Terminal").Methods()
-	terminalWhoHandler := connect.NewUnaryHandler(
-		TerminalWhoProcedure,
-		svc.Who,
-		connect.WithSchema(terminalMethods.ByName("Who")),
-		connect.WithHandlerOptions(opts...),
+// RegisterTerminalHandler registers svc as the parking.attach.v1.Terminal implementation on server.
+func RegisterTerminalHandler(server *connect.Server, svc TerminalHandler) {
+	adapter := terminalHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: terminalWhoSpec(), Handler: adapter.who},
+		connect.Method{Spec: terminalExecSpec(), Handler: adapter.exec},
+		connect.Method{Spec: terminalWatchSpec(), Handler: adapter.watch},
+		connect.Method{Spec: terminalCompleteSpec(), Handler: adapter.complete},
 	)
-	terminalExecHandler := connect.NewServerStreamHandler(
-		TerminalExecProcedure,
-		svc.Exec,
-		connect.WithSchema(terminalMethods.ByName("Exec")),
-		connect.WithHandlerOptions(opts...),
-	)
-	terminalWatchHandler := connect.NewServerStreamHandler(
-		TerminalWatchProcedure,
-		svc.Watch,
-		connect.WithSchema(terminalMethods.ByName("Watch")),
-		connect.WithHandlerOptions(opts...),
-	)
-	terminalCompleteHandler := connect.NewUnaryHandler(
-		TerminalCompleteProcedure,
-		svc.Complete,
-		connect.WithSchema(terminalMethods.ByName("Complete")),
-		connect.WithHandlerOptions(opts...),
-	)
-	return "/parking.attach.v1.Terminal/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case TerminalWhoProcedure:
-			terminalWhoHandler.ServeHTTP(w, r)
-		case TerminalExecProcedure:
-			terminalExecHandler.ServeHTTP(w, r)
-		case TerminalWatchProcedure:
-			terminalWatchHandler.ServeHTTP(w, r)
-		case TerminalCompleteProcedure:
-			terminalCompleteHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
+}
+
+// TerminalExecServerStream is the server stream for the Terminal's Exec RPC.
+type TerminalExecServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s TerminalExecServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s TerminalExecServerStream) Send(res *wire.ExecReply) error {
+	return s.stream.Send(res)
+}
+
+// TerminalWatchServerStream is the server stream for the Terminal's Watch RPC.
+type TerminalWatchServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s TerminalWatchServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s TerminalWatchServerStream) Send(res *wire.WatchReply) error {
+	return s.stream.Send(res)
 }
 
 // UnimplementedTerminalHandler returns CodeUnimplemented from all methods.
 type UnimplementedTerminalHandler struct{}
 
-func (UnimplementedTerminalHandler) Who(context.Context, *connect.Request[wire.WhoRequest]) (*connect.Response[wire.WhoReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.attach.v1.Terminal.Who is not implemented"))
+func (UnimplementedTerminalHandler) Who(context.Context, *wire.WhoRequest) (*wire.WhoReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.attach.v1.Terminal.Who is not implemented")
 }
 
-func (UnimplementedTerminalHandler) Exec(context.Context, *connect.Request[wire.ExecRequest], *connect.ServerStream[wire.ExecReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.attach.v1.Terminal.Exec is not implemented"))
+func (UnimplementedTerminalHandler) Exec(context.Context, *wire.ExecRequest, TerminalExecServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.attach.v1.Terminal.Exec is not implemented")
 }
 
-func (UnimplementedTerminalHandler) Watch(context.Context, *connect.Request[wire.WatchRequest], *connect.ServerStream[wire.WatchReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.attach.v1.Terminal.Watch is not implemented"))
+func (UnimplementedTerminalHandler) Watch(context.Context, *wire.WatchRequest, TerminalWatchServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.attach.v1.Terminal.Watch is not implemented")
 }
 
-func (UnimplementedTerminalHandler) Complete(context.Context, *connect.Request[wire.CompleteRequest]) (*connect.Response[wire.CompleteReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.attach.v1.Terminal.Complete is not implemented"))
+func (UnimplementedTerminalHandler) Complete(context.Context, *wire.CompleteRequest) (*wire.CompleteReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.attach.v1.Terminal.Complete is not implemented")
+}
+
+type terminalClient struct {
+	client *connect.Client
+}
+
+func (c *terminalClient) Who(ctx context.Context, req *wire.WhoRequest) (*wire.WhoReply, error) {
+	var res wire.WhoReply
+	if err := c.client.CallUnary(ctx, terminalWhoSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *terminalClient) Exec(ctx context.Context, req *wire.ExecRequest) (TerminalExecClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, terminalExecSpec(), req)
+	if err != nil {
+		return TerminalExecClientStream{}, err
+	}
+	return TerminalExecClientStream{stream: stream}, nil
+}
+
+func (c *terminalClient) Watch(ctx context.Context, req *wire.WatchRequest) (TerminalWatchClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, terminalWatchSpec(), req)
+	if err != nil {
+		return TerminalWatchClientStream{}, err
+	}
+	return TerminalWatchClientStream{stream: stream}, nil
+}
+
+func (c *terminalClient) Complete(ctx context.Context, req *wire.CompleteRequest) (*wire.CompleteReply, error) {
+	var res wire.CompleteReply
+	if err := c.client.CallUnary(ctx, terminalCompleteSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type terminalHandler struct{ svc TerminalHandler }
+
+func (h terminalHandler) who(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.WhoRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Who(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h terminalHandler) exec(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.ExecRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Exec(ctx, &req, TerminalExecServerStream{stream: stream})
+}
+
+func (h terminalHandler) watch(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.WatchRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Watch(ctx, &req, TerminalWatchServerStream{stream: stream})
+}
+
+func (h terminalHandler) complete(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.CompleteRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Complete(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
 }

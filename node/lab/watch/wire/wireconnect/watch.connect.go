@@ -8,138 +8,163 @@
 package wireconnect
 
 import (
+	connect "connectrpc.com/connect/v2"
 	context "context"
-	errors "errors"
-	http "net/http"
-	strings "strings"
-
-	connect "connectrpc.com/connect"
-
 	wire "parking/node/lab/watch/wire"
+	sync "sync"
 )
-
-// This is a compile-time assertion to ensure that this generated file and the connect package are
-// compatible. If you get a compiler error that this constant is not defined, this code was
-// generated with a version of connect newer than the one compiled into your binary. You can fix the
-// problem by either regenerating this code with an older version of connect or updating the connect
-// version compiled into your binary.
-const _ = connect.IsAtLeastVersion1_13_0
 
 const (
 	// WatchName is the fully-qualified name of the Watch service.
 	WatchName = "parking.watch.v1.Watch"
 )
 
-// These constants are the fully-qualified names of the RPCs defined in this package. They're
-// exposed at runtime as Spec.Procedure and as the final two segments of the HTTP route.
+// These constants are the procedure names of the RPCs defined in this package. They're exposed at
+// runtime as Spec.Procedure and as the final two segments of the HTTP route.
 //
 // Note that these are different from the fully-qualified method names used by
 // google.golang.org/protobuf/reflect/protoreflect. To convert from these constants to
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
-	// WatchEventsProcedure is the fully-qualified name of the Watch's Events RPC.
+	// WatchEventsProcedure is the procedure name of the Watch's Events RPC.
 	WatchEventsProcedure = "/parking.watch.v1.Watch/Events"
-	// WatchExecProcedure is the fully-qualified name of the Watch's Exec RPC.
+	// WatchExecProcedure is the procedure name of the Watch's Exec RPC.
 	WatchExecProcedure = "/parking.watch.v1.Watch/Exec"
+)
+
+var (
+	watchEventsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_node_lab_watch_watch_proto.Services().ByName("Watch").Methods().ByName("Events"),
+			Procedure:  WatchEventsProcedure,
+		}
+	})
+	watchExecSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_node_lab_watch_watch_proto.Services().ByName("Watch").Methods().ByName("Exec"),
+			Procedure:  WatchExecProcedure,
+		}
+	})
 )
 
 // WatchClient is a client for the parking.watch.v1.Watch service.
 type WatchClient interface {
 	// Events streams the node's events until the client cancels.
-	Events(context.Context, *connect.Request[wire.EventsRequest]) (*connect.ServerStreamForClient[wire.EventsReply], error)
+	Events(context.Context, *wire.EventsRequest) (WatchEventsClientStream, error)
 	// Exec runs a command on the node.
-	Exec(context.Context, *connect.Request[wire.ExecRequest]) (*connect.Response[wire.ExecReply], error)
+	Exec(context.Context, *wire.ExecRequest) (*wire.ExecReply, error)
 }
 
-// NewWatchClient constructs a client for the parking.watch.v1.Watch service. By default, it uses
-// the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewWatchClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) WatchClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	watchMethods := wire.File_node_lab_watch_watch_proto.Services().ByName("Watch").Methods()
-	return &watchClient{
-		events: connect.NewClient[wire.EventsRequest, wire.EventsReply](
-			httpClient,
-			baseURL+WatchEventsProcedure,
-			connect.WithSchema(watchMethods.ByName("Events")),
-			connect.WithClientOptions(opts...),
-		),
-		exec: connect.NewClient[wire.ExecRequest, wire.ExecReply](
-			httpClient,
-			baseURL+WatchExecProcedure,
-			connect.WithSchema(watchMethods.ByName("Exec")),
-			connect.WithClientOptions(opts...),
-		),
+// NewWatchClient constructs a client for the parking.watch.v1.Watch service. Multiple service
+// clients may share a single connect.Client.
+func NewWatchClient(client *connect.Client) WatchClient {
+	return &watchClient{client: client}
+}
+
+// WatchEventsClientStream is the client stream for the Watch's Events RPC.
+type WatchEventsClientStream struct {
+	stream connect.ClientStream
+}
+
+// Receive returns the next response message from the server.
+func (s WatchEventsClientStream) Receive() (*wire.EventsReply, error) {
+	var res wire.EventsReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
+	return &res, nil
 }
 
-// watchClient implements WatchClient.
-type watchClient struct {
-	events *connect.Client[wire.EventsRequest, wire.EventsReply]
-	exec   *connect.Client[wire.ExecRequest, wire.ExecReply]
-}
-
-// Events calls parking.watch.v1.Watch.Events.
-func (c *watchClient) Events(ctx context.Context, req *connect.Request[wire.EventsRequest]) (*connect.ServerStreamForClient[wire.EventsReply], error) {
-	return c.events.CallServerStream(ctx, req)
-}
-
-// Exec calls parking.watch.v1.Watch.Exec.
-func (c *watchClient) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest]) (*connect.Response[wire.ExecReply], error) {
-	return c.exec.CallUnary(ctx, req)
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s WatchEventsClientStream) Close() error {
+	return s.stream.Close()
 }
 
 // WatchHandler is an implementation of the parking.watch.v1.Watch service.
 type WatchHandler interface {
 	// Events streams the node's events until the client cancels.
-	Events(context.Context, *connect.Request[wire.EventsRequest], *connect.ServerStream[wire.EventsReply]) error
+	Events(context.Context, *wire.EventsRequest, WatchEventsServerStream) error
 	// Exec runs a command on the node.
-	Exec(context.Context, *connect.Request[wire.ExecRequest]) (*connect.Response[wire.ExecReply], error)
+	Exec(context.Context, *wire.ExecRequest) (*wire.ExecReply, error)
 }
 
-// NewWatchHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewWatchHandler(svc WatchHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	watchMethods := wire.File_node_lab_watch_watch_proto.Services().ByName("Watch").Methods()
-	watchEventsHandler := connect.NewServerStreamHandler(
-		WatchEventsProcedure,
-		svc.Events,
-		connect.WithSchema(watchMethods.ByName("Events")),
-		connect.WithHandlerOptions(opts...),
+// RegisterWatchHandler registers svc as the parking.watch.v1.Watch implementation on server.
+func RegisterWatchHandler(server *connect.Server, svc WatchHandler) {
+	adapter := watchHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: watchEventsSpec(), Handler: adapter.events},
+		connect.Method{Spec: watchExecSpec(), Handler: adapter.exec},
 	)
-	watchExecHandler := connect.NewUnaryHandler(
-		WatchExecProcedure,
-		svc.Exec,
-		connect.WithSchema(watchMethods.ByName("Exec")),
-		connect.WithHandlerOptions(opts...),
-	)
-	return "/parking.watch.v1.Watch/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case WatchEventsProcedure:
-			watchEventsHandler.ServeHTTP(w, r)
-		case WatchExecProcedure:
-			watchExecHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
+}
+
+// WatchEventsServerStream is the server stream for the Watch's Events RPC.
+type WatchEventsServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s WatchEventsServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s WatchEventsServerStream) Send(res *wire.EventsReply) error {
+	return s.stream.Send(res)
 }
 
 // UnimplementedWatchHandler returns CodeUnimplemented from all methods.
 type UnimplementedWatchHandler struct{}
 
-func (UnimplementedWatchHandler) Events(context.Context, *connect.Request[wire.EventsRequest], *connect.ServerStream[wire.EventsReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.watch.v1.Watch.Events is not implemented"))
+func (UnimplementedWatchHandler) Events(context.Context, *wire.EventsRequest, WatchEventsServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.watch.v1.Watch.Events is not implemented")
 }
 
-func (UnimplementedWatchHandler) Exec(context.Context, *connect.Request[wire.ExecRequest]) (*connect.Response[wire.ExecReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.watch.v1.Watch.Exec is not implemented"))
+func (UnimplementedWatchHandler) Exec(context.Context, *wire.ExecRequest) (*wire.ExecReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.watch.v1.Watch.Exec is not implemented")
+}
+
+type watchClient struct {
+	client *connect.Client
+}
+
+func (c *watchClient) Events(ctx context.Context, req *wire.EventsRequest) (WatchEventsClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, watchEventsSpec(), req)
+	if err != nil {
+		return WatchEventsClientStream{}, err
+	}
+	return WatchEventsClientStream{stream: stream}, nil
+}
+
+func (c *watchClient) Exec(ctx context.Context, req *wire.ExecRequest) (*wire.ExecReply, error) {
+	var res wire.ExecReply
+	if err := c.client.CallUnary(ctx, watchExecSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type watchHandler struct{ svc WatchHandler }
+
+func (h watchHandler) events(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.EventsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Events(ctx, &req, WatchEventsServerStream{stream: stream})
+}
+
+func (h watchHandler) exec(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.ExecRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Exec(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
 }

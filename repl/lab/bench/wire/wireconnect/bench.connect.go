@@ -8,198 +8,241 @@
 package wireconnect
 
 import (
-	connect "connectrpc.com/connect"
+	connect "connectrpc.com/connect/v2"
 	context "context"
-	errors "errors"
-	http "net/http"
 	wire "parking/repl/lab/bench/wire"
-	strings "strings"
+	sync "sync"
 )
-
-// This is a compile-time assertion to ensure that this generated file and the connect package are
-// compatible. If you get a compiler error that this constant is not defined, this code was
-// generated with a version of connect newer than the one compiled into your binary. You can fix the
-// problem by either regenerating this code with an older version of connect or updating the connect
-// version compiled into your binary.
-const _ = connect.IsAtLeastVersion1_13_0
 
 const (
 	// BenchName is the fully-qualified name of the Bench service.
 	BenchName = "parking.bench.v1.Bench"
 )
 
-// These constants are the fully-qualified names of the RPCs defined in this package. They're
-// exposed at runtime as Spec.Procedure and as the final two segments of the HTTP route.
+// These constants are the procedure names of the RPCs defined in this package. They're exposed at
+// runtime as Spec.Procedure and as the final two segments of the HTTP route.
 //
 // Note that these are different from the fully-qualified method names used by
 // google.golang.org/protobuf/reflect/protoreflect. To convert from these constants to
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
-	// BenchLoadProcedure is the fully-qualified name of the Bench's Load RPC.
+	// BenchLoadProcedure is the procedure name of the Bench's Load RPC.
 	BenchLoadProcedure = "/parking.bench.v1.Bench/Load"
-	// BenchEntriesProcedure is the fully-qualified name of the Bench's Entries RPC.
+	// BenchEntriesProcedure is the procedure name of the Bench's Entries RPC.
 	BenchEntriesProcedure = "/parking.bench.v1.Bench/Entries"
-	// BenchClientsProcedure is the fully-qualified name of the Bench's Clients RPC.
+	// BenchClientsProcedure is the procedure name of the Bench's Clients RPC.
 	BenchClientsProcedure = "/parking.bench.v1.Bench/Clients"
-	// BenchStatsProcedure is the fully-qualified name of the Bench's Stats RPC.
+	// BenchStatsProcedure is the procedure name of the Bench's Stats RPC.
 	BenchStatsProcedure = "/parking.bench.v1.Bench/Stats"
+)
+
+var (
+	benchLoadSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_repl_lab_bench_bench_proto.Services().ByName("Bench").Methods().ByName("Load"),
+			Procedure:  BenchLoadProcedure,
+		}
+	})
+	benchEntriesSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     wire.File_repl_lab_bench_bench_proto.Services().ByName("Bench").Methods().ByName("Entries"),
+			Procedure:  BenchEntriesProcedure,
+		}
+	})
+	benchClientsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_repl_lab_bench_bench_proto.Services().ByName("Bench").Methods().ByName("Clients"),
+			Procedure:  BenchClientsProcedure,
+		}
+	})
+	benchStatsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     wire.File_repl_lab_bench_bench_proto.Services().ByName("Bench").Methods().ByName("Stats"),
+			Procedure:  BenchStatsProcedure,
+		}
+	})
 )
 
 // BenchClient is a client for the parking.bench.v1.Bench service.
 type BenchClient interface {
 	// Load records a batch of movements as a single write.
-	Load(context.Context, *connect.Request[wire.LoadRequest]) (*connect.Response[wire.LoadReply], error)
+	Load(context.Context, *wire.LoadRequest) (*wire.LoadReply, error)
 	// Entries records this node's share of a schedule, and streams the time at which every entry, local or remote,
 	// becomes visible on this replica. The stream ends once all are visible.
-	Entries(context.Context, *connect.Request[wire.EntriesRequest]) (*connect.ServerStreamForClient[wire.EntriesReply], error)
+	Entries(context.Context, *wire.EntriesRequest) (BenchEntriesClientStream, error)
 	// Clients runs clients inside the node's process and returns their latencies.
-	Clients(context.Context, *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error)
+	Clients(context.Context, *wire.ClientsRequest) (*wire.ClientsReply, error)
 	// Stats returns the node's counters and its view of the cluster.
-	Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error)
+	Stats(context.Context, *wire.StatsRequest) (*wire.StatsReply, error)
 }
 
-// NewBenchClient constructs a client for the parking.bench.v1.Bench service. By default, it uses
-// the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewBenchClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) BenchClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	benchMethods := wire.File_repl_lab_bench_bench_proto.Services().ByName("Bench").Methods()
-	return &benchClient{
-		load: connect.NewClient[wire.LoadRequest, wire.LoadReply](
-			httpClient,
-			baseURL+BenchLoadProcedure,
-			connect.WithSchema(benchMethods.ByName("Load")),
-			connect.WithClientOptions(opts...),
-		),
-		entries: connect.NewClient[wire.EntriesRequest, wire.EntriesReply](
-			httpClient,
-			baseURL+BenchEntriesProcedure,
-			connect.WithSchema(benchMethods.ByName("Entries")),
-			connect.WithClientOptions(opts...),
-		),
-		clients: connect.NewClient[wire.ClientsRequest, wire.ClientsReply](
-			httpClient,
-			baseURL+BenchClientsProcedure,
-			connect.WithSchema(benchMethods.ByName("Clients")),
-			connect.WithClientOptions(opts...),
-		),
-		stats: connect.NewClient[wire.StatsRequest, wire.StatsReply](
-			httpClient,
-			baseURL+BenchStatsProcedure,
-			connect.WithSchema(benchMethods.ByName("Stats")),
-			connect.WithClientOptions(opts...),
-		),
+// NewBenchClient constructs a client for the parking.bench.v1.Bench service. Multiple service
+// clients may share a single connect.Client.
+func NewBenchClient(client *connect.Client) BenchClient {
+	return &benchClient{client: client}
+}
+
+// BenchEntriesClientStream is the client stream for the Bench's Entries RPC.
+type BenchEntriesClientStream struct {
+	stream connect.ClientStream
+}
+
+// Receive returns the next response message from the server.
+func (s BenchEntriesClientStream) Receive() (*wire.EntriesReply, error) {
+	var res wire.EntriesReply
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
+	return &res, nil
 }
 
-// benchClient implements BenchClient.
-type benchClient struct {
-	load    *connect.Client[wire.LoadRequest, wire.LoadReply]
-	entries *connect.Client[wire.EntriesRequest, wire.EntriesReply]
-	clients *connect.Client[wire.ClientsRequest, wire.ClientsReply]
-	stats   *connect.Client[wire.StatsRequest, wire.StatsReply]
-}
-
-// Load calls parking.bench.v1.Bench.Load.
-func (c *benchClient) Load(ctx context.Context, req *connect.Request[wire.LoadRequest]) (*connect.Response[wire.LoadReply], error) {
-	return c.load.CallUnary(ctx, req)
-}
-
-// Entries calls parking.bench.v1.Bench.Entries.
-func (c *benchClient) Entries(ctx context.Context, req *connect.Request[wire.EntriesRequest]) (*connect.ServerStreamForClient[wire.EntriesReply], error) {
-	return c.entries.CallServerStream(ctx, req)
-}
-
-// Clients calls parking.bench.v1.Bench.Clients.
-func (c *benchClient) Clients(ctx context.Context, req *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error) {
-	return c.clients.CallUnary(ctx, req)
-}
-
-// Stats calls parking.bench.v1.Bench.Stats.
-func (c *benchClient) Stats(ctx context.Context, req *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error) {
-	return c.stats.CallUnary(ctx, req)
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s BenchEntriesClientStream) Close() error {
+	return s.stream.Close()
 }
 
 // BenchHandler is an implementation of the parking.bench.v1.Bench service.
 type BenchHandler interface {
 	// Load records a batch of movements as a single write.
-	Load(context.Context, *connect.Request[wire.LoadRequest]) (*connect.Response[wire.LoadReply], error)
+	Load(context.Context, *wire.LoadRequest) (*wire.LoadReply, error)
 	// Entries records this node's share of a schedule, and streams the time at which every entry, local or remote,
 	// becomes visible on this replica. The stream ends once all are visible.
-	Entries(context.Context, *connect.Request[wire.EntriesRequest], *connect.ServerStream[wire.EntriesReply]) error
+	Entries(context.Context, *wire.EntriesRequest, BenchEntriesServerStream) error
 	// Clients runs clients inside the node's process and returns their latencies.
-	Clients(context.Context, *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error)
+	Clients(context.Context, *wire.ClientsRequest) (*wire.ClientsReply, error)
 	// Stats returns the node's counters and its view of the cluster.
-	Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error)
+	Stats(context.Context, *wire.StatsRequest) (*wire.StatsReply, error)
 }
 
-// NewBenchHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewBenchHandler(svc BenchHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	benchMethods := wire.File_repl_lab_bench_bench_proto.Services().ByName("Bench").Methods()
-	benchLoadHandler := connect.NewUnaryHandler(
-		BenchLoadProcedure,
-		svc.Load,
-		connect.WithSchema(benchMethods.ByName("Load")),
-		connect.WithHandlerOptions(opts...),
+// RegisterBenchHandler registers svc as the parking.bench.v1.Bench implementation on server.
+func RegisterBenchHandler(server *connect.Server, svc BenchHandler) {
+	adapter := benchHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: benchLoadSpec(), Handler: adapter.load},
+		connect.Method{Spec: benchEntriesSpec(), Handler: adapter.entries},
+		connect.Method{Spec: benchClientsSpec(), Handler: adapter.clients},
+		connect.Method{Spec: benchStatsSpec(), Handler: adapter.stats},
 	)
-	benchEntriesHandler := connect.NewServerStreamHandler(
-		BenchEntriesProcedure,
-		svc.Entries,
-		connect.WithSchema(benchMethods.ByName("Entries")),
-		connect.WithHandlerOptions(opts...),
-	)
-	benchClientsHandler := connect.NewUnaryHandler(
-		BenchClientsProcedure,
-		svc.Clients,
-		connect.WithSchema(benchMethods.ByName("Clients")),
-		connect.WithHandlerOptions(opts...),
-	)
-	benchStatsHandler := connect.NewUnaryHandler(
-		BenchStatsProcedure,
-		svc.Stats,
-		connect.WithSchema(benchMethods.ByName("Stats")),
-		connect.WithHandlerOptions(opts...),
-	)
-	return "/parking.bench.v1.Bench/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case BenchLoadProcedure:
-			benchLoadHandler.ServeHTTP(w, r)
-		case BenchEntriesProcedure:
-			benchEntriesHandler.ServeHTTP(w, r)
-		case BenchClientsProcedure:
-			benchClientsHandler.ServeHTTP(w, r)
-		case BenchStatsProcedure:
-			benchStatsHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
+}
+
+// BenchEntriesServerStream is the server stream for the Bench's Entries RPC.
+type BenchEntriesServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s BenchEntriesServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s BenchEntriesServerStream) Send(res *wire.EntriesReply) error {
+	return s.stream.Send(res)
 }
 
 // UnimplementedBenchHandler returns CodeUnimplemented from all methods.
 type UnimplementedBenchHandler struct{}
 
-func (UnimplementedBenchHandler) Load(context.Context, *connect.Request[wire.LoadRequest]) (*connect.Response[wire.LoadReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.bench.v1.Bench.Load is not implemented"))
+func (UnimplementedBenchHandler) Load(context.Context, *wire.LoadRequest) (*wire.LoadReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.bench.v1.Bench.Load is not implemented")
 }
 
-func (UnimplementedBenchHandler) Entries(context.Context, *connect.Request[wire.EntriesRequest], *connect.ServerStream[wire.EntriesReply]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("parking.bench.v1.Bench.Entries is not implemented"))
+func (UnimplementedBenchHandler) Entries(context.Context, *wire.EntriesRequest, BenchEntriesServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "parking.bench.v1.Bench.Entries is not implemented")
 }
 
-func (UnimplementedBenchHandler) Clients(context.Context, *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.bench.v1.Bench.Clients is not implemented"))
+func (UnimplementedBenchHandler) Clients(context.Context, *wire.ClientsRequest) (*wire.ClientsReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.bench.v1.Bench.Clients is not implemented")
 }
 
-func (UnimplementedBenchHandler) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.bench.v1.Bench.Stats is not implemented"))
+func (UnimplementedBenchHandler) Stats(context.Context, *wire.StatsRequest) (*wire.StatsReply, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, "parking.bench.v1.Bench.Stats is not implemented")
+}
+
+type benchClient struct {
+	client *connect.Client
+}
+
+func (c *benchClient) Load(ctx context.Context, req *wire.LoadRequest) (*wire.LoadReply, error) {
+	var res wire.LoadReply
+	if err := c.client.CallUnary(ctx, benchLoadSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *benchClient) Entries(ctx context.Context, req *wire.EntriesRequest) (BenchEntriesClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, benchEntriesSpec(), req)
+	if err != nil {
+		return BenchEntriesClientStream{}, err
+	}
+	return BenchEntriesClientStream{stream: stream}, nil
+}
+
+func (c *benchClient) Clients(ctx context.Context, req *wire.ClientsRequest) (*wire.ClientsReply, error) {
+	var res wire.ClientsReply
+	if err := c.client.CallUnary(ctx, benchClientsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *benchClient) Stats(ctx context.Context, req *wire.StatsRequest) (*wire.StatsReply, error) {
+	var res wire.StatsReply
+	if err := c.client.CallUnary(ctx, benchStatsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type benchHandler struct{ svc BenchHandler }
+
+func (h benchHandler) load(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.LoadRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Load(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h benchHandler) entries(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.EntriesRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Entries(ctx, &req, BenchEntriesServerStream{stream: stream})
+}
+
+func (h benchHandler) clients(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.ClientsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Clients(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h benchHandler) stats(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req wire.StatsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Stats(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
 }
