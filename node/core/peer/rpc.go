@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"strings"
+	"path"
 
 	"connectrpc.com/connect/v2"
 	"connectrpc.com/connect/v2/connecthttp"
@@ -42,38 +42,17 @@ func Consume[Reply any](stream ReplyStream[Reply], handle func(*Reply) error) er
 	}
 }
 
-// NewService returns the path and HTTP handler of the one RPC service that register adds to its argument. The handler
+// NewService returns the path prefix and HTTP handler of the one RPC service that register adds to its argument. The handler
 // accepts requests of up to maxRequest bytes.
-func NewService(maxRequest int, register func(*connect.Server)) (path string, h http.Handler) {
+func NewService(maxRequest int, register func(*connect.Server)) (prefix string, h http.Handler) {
 	server := connect.NewServer(sendErrorText, skipAbandoned)
 	register(server)
-	s := &service{procedures: make(map[string]http.Handler)}
-	connecthttp.Mount(s, server, connecthttp.WithReadMaxBytes(maxRequest))
-	return s.path, s
-}
-
-// A service routes requests to its procedures. Unknown ones get a 404, which clients report as Unimplemented.
-type service struct {
-	path       string
-	procedures map[string]http.Handler
-}
-
-// Handle implements [connecthttp.ServeMux].
-func (s *service) Handle(pattern string, h http.Handler) {
-	if strings.HasSuffix(pattern, "/") { // the catch-all for unknown procedures
-		s.path = pattern
-		return
+	mux := http.NewServeMux()
+	connecthttp.Mount(mux, server, connecthttp.WithReadMaxBytes(maxRequest))
+	for spec := range server.Specs() {
+		prefix, _ = path.Split(spec.Procedure)
 	}
-	s.procedures[pattern] = h
-}
-
-func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	h, ok := s.procedures[r.URL.Path]
-	if !ok {
-		http.NotFound(w, r)
-		return
-	}
-	h.ServeHTTP(w, r)
+	return prefix, mux
 }
 
 // sendErrorText makes every handler error reach the caller with its text. Connect withholds the text of errors that the

@@ -115,11 +115,12 @@ func TestAbandonedCallIsSkipped(t *testing.T) {
 	}
 }
 
-func TestUnknownProcedureIsNotFound(t *testing.T) {
+// A newer node may make calls that this one doesn't know.
+func TestUnknownProcedureIsUnimplemented(t *testing.T) {
 	reply := postToPeer(t.Context(), "/parking.v1.Peer/Teleport", nil)
 
-	if reply.Code != http.StatusNotFound {
-		t.Errorf("status for an unknown procedure = %d, want %d", reply.Code, http.StatusNotFound)
+	if got, want := reply.Body.String(), `"unimplemented"`; !strings.Contains(got, want) {
+		t.Errorf("reply to an unknown procedure = %s, want code %s", got, want)
 	}
 }
 
