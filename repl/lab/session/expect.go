@@ -53,14 +53,6 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	return e, nil
 }
 
-// countChecks counts one check per expected row or field.
-func countChecks(expected []expectation) (count int) {
-	for _, e := range expected {
-		count += max(1, len(e.expectedRows))
-	}
-	return count
-}
-
 type rowMatch struct {
 	first, next int    // the matches lie within rows[first:next]
 	foundRows   int    // number of expected rows matched
