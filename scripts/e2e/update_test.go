@@ -22,6 +22,9 @@ const updateData = "scripts/e2e/testdata/update/"
 // comment.
 var typedLine = regexp.MustCompile(`(?m)^((?:! )?\w+> (.*?))(?:  +# (.*))?$`)
 
+// silentStep matches the steps that print nothing, so that --update has no text to put below them.
+var silentStep = regexp.MustCompile(`> (clear|quit)$`)
+
 // commands.park must exercise every command, so add any new command to it. If TestUpdatedSessionsPlay then fails, edit
 // repl/lab/session/varying.go to say which parts of the command's answer vary between runs.
 func TestUpdateTriesEachCommand(t *testing.T) {
@@ -76,7 +79,12 @@ func TestUpdatedSessionsPlay(t *testing.T) {
 				t.Run(name+"/"+ledger+"/"+kind, func(t *testing.T) {
 					t.Parallel()
 					text := readRepoFile(t, updateData+name+".park")
-					file := sessionFile(t, typedLine.ReplaceAllString(text, "$1\n   "+outdated+"\n   raft: "+outdated))
+					file := sessionFile(t, typedLine.ReplaceAllStringFunc(text, func(line string) string {
+						if kind == "words" && silentStep.MatchString(line) {
+							return line
+						}
+						return typedLine.ReplaceAllString(line, "$1\n   "+outdated+"\n   raft: "+outdated)
+					}))
 					startDemo(t, "--update", "--ledger", ledger, file).awaitExit(t, 0)
 					updated, err := os.ReadFile(file)
 					if err != nil || t.Failed() {

@@ -180,5 +180,6 @@ type mismatchError struct {
 
 func (d *mismatchError) Error() string {
 	seen := cmp.Or(strings.TrimRight(d.seen, "\n"), "nothing")
-	return fmt.Sprintf("%s\n  expected   %s\n  seen       %s", d.what, d.expected, strings.ReplaceAll(seen, "\n", "\n             "))
+	indent := strings.NewReplacer("\n", "\n             ").Replace
+	return fmt.Sprintf("%s\n  expected   %s\n  seen       %s", d.what, indent(d.expected), indent(seen))
 }

@@ -78,7 +78,7 @@ func TestUpdateOnFullDisk(t *testing.T) {
 			return create(path)
 		}
 		r := Report{source: string(text), updated: splitLines(string(text))}
-		r.updated.replace(expectation{line: 3, text: "x"}, "y", "z")
+		r.updated.replace(expectation{line: 3, text: "x"}, []string{"y", "z"})
 		return r.Save(path)
 	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
 }

@@ -55,9 +55,18 @@ func (r Report) Save(path string) error {
 	return nil
 }
 
-// replace substitutes zero or more lines for an expectation. It preserves the line ending, everything before the
-// expectation (indentation, blockquote markers, raftPrefix) and a --> that closes the enclosing comment.
-func (s sourceLines) replace(x expectation, texts ...string) {
+// apply gives each wrong line one new expectation, and the last one whatever remains.
+func (s sourceLines) apply(c correction) {
+	last := len(c.wrong) - 1
+	for i, x := range c.wrong[:last] {
+		s.replace(x, c.texts[i:i+1])
+	}
+	s.replace(c.wrong[last], c.texts[last:])
+}
+
+// replace substitutes one or more lines for an expectation. It preserves the line ending, everything before the
+// expectation (indentation, blockquote markers, raftPrefix), its comment and a --> that closes the enclosing comment.
+func (s sourceLines) replace(x expectation, texts []string) {
 	old := strings.TrimRight(s[x.line-1], "\r\n")
 	lineEnd := s[x.line-1][len(old):]
 	content, closer := old, ""
@@ -67,78 +76,18 @@ func (s sourceLines) replace(x expectation, texts ...string) {
 	begin := strings.LastIndex(content, x.text)
 	indent := content[:begin]
 	trailing := content[begin+len(x.text):]
-	s[x.line-1] = ""
-	switch {
-	case len(texts) > 0:
-		separator := cmp.Or(lineEnd, "\n") + indent // the file's last line may be unterminated
-		s[x.line-1] = indent + strings.Join(texts, separator) + trailing + closer + lineEnd
-	case closer != "":
-		s[x.line-1] = raftIndent.ReplaceAllString(indent, "") + closer + lineEnd
-	}
-}
-
-// raftIndent matches the raftPrefix part of what precedes an expectation.
-var raftIndent = regexp.MustCompile(`(?i)` + raftPrefix + `.*`)
-
-// replaceExpectations rewrites the expectations that the answer doesn't meet. As in a diff, those that match serve as
-// anchors: each run of failures is replaced by the answer's rows between the surrounding anchors. A field expectation
-// just gets a new value, and it is an error if the field doesn't exist.
-func (s sourceLines) replaceExpectations(expected []expectation, a answer, state *runState) error {
-	rows := strings.Split(a.text, "\n")
-	masked := state.maskRows(a.text)
-	next := 0 // index of the row after the last match
-	var wrong []expectation
-	replaceWrong := func(end int) {
-		for i, x := range wrong {
-			var texts []string // the first failure gets all the rows, and the rest are deleted
-			if i == 0 {
-				texts = rowsToExpectations(masked[next:end], x.text)
-				noneLeft := len(texts) == 0 && len(wrong) == len(expected)
-				if noneLeft && x.isForRaft {
-					texts = []string{anyWords} // keep one "raft:" line, or the CRDT expectations would apply
-				}
-			}
-			s.replace(x, texts...)
-		}
-		wrong = nil
-	}
-	for _, x := range expected {
-		if len(x.expectedRows) > 0 {
-			if m := x.findRows(rows, next); m.missing != "" {
-				wrong = append(wrong, x)
-			} else {
-				replaceWrong(m.first)
-				next = m.next
-			}
-			continue
-		}
-		if _, err := a.check([]expectation{x}); err != nil {
-			value, ok := state.maskField(a.document, x.path)
-			if !ok {
-				return err
-			}
-			s.replace(x, x.before+strings.ReplaceAll(value, commentEnd, `--\u003e`)+x.after)
-		}
-	}
-	replaceWrong(len(rows))
-	return nil
-}
-
-// rowsToExpectations turns non-blank rows into expectations. The first inherits old's trailing comment.
-func rowsToExpectations(rows []string, old string) (expected []string) {
-	_, comment := cutComment(old)
-	for _, row := range rows {
-		row = rowToExpectation(row)
-		if strings.TrimSpace(row) == "" {
-			continue
-		}
-		if content, _ := cutComment(row + comment); content != row { // a quote in the comment pairs up with one in the row
+	updated := indent + texts[0]
+	if len(x.expectedRows) > 0 { // a field's new text already has the comment
+		_, comment := cutComment(x.text)
+		if row, _ := cutComment(texts[0] + comment); row != texts[0] { // a quote in the comment pairs up with one in the row
 			comment = strings.ReplaceAll(doubleQuotes.Replace(comment), `"`, "'")
 		}
-		expected = append(expected, row+comment)
-		comment = ""
+		updated += comment
 	}
-	return expected
+	for _, text := range texts[1:] {
+		updated += cmp.Or(lineEnd, "\n") + indent + text // the file's last line may be unterminated
+	}
+	s[x.line-1] = updated + trailing + closer + lineEnd
 }
 
 var (

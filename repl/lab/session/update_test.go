@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -11,25 +12,25 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// updateScript returns script as --update would rewrite it if its first command answered with text.
-func updateScript(t *testing.T, script, text string) string {
+// update applies --update to s as if its first command had answered with text, and returns the new source and the notes.
+func update(s *Script, text string) (source, notes string, err error) {
+	p := &player{script: s, report: Report{updated: splitLines(s.source)}}
+	p.cfg.Note = func(line string) { notes += line + "\n" }
+	c := s.lines[slices.IndexFunc(s.lines, func(l line) bool { return l.command != nil })].command
+	err = p.update(answer{text: text, document: text}, slices.Concat(c.expected, c.expectedOnRaft))
+	return strings.Join(p.report.updated, ""), notes, err
+}
+
+// updateRead is like update, for a script in which expected follows a "read". It returns only the new expectations.
+func updateRead(t *testing.T, expected, text string) (updated, notes string, err error) {
 	t.Helper()
-	s, err := Parse("x.park", strings.NewReader(script))
+	const before = "start a\na> read\n"
+	s, err := Parse("x.park", strings.NewReader(before+expected))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, l := range s.lines {
-		if l.command == nil {
-			continue
-		}
-		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(l.command.expected, answer{text: text, document: text}, new(runState)); err != nil {
-			t.Fatal(err)
-		}
-		return strings.Join(updated, "")
-	}
-	t.Fatal("no command")
-	return ""
+	source, notes, err := update(s, text)
+	return strings.TrimPrefix(source, before), notes, err
 }
 
 func TestUpdate(t *testing.T) {
@@ -41,9 +42,28 @@ func TestUpdate(t *testing.T) {
 		"the rows between replace what does not hold": {
 			"   1 larry\n   2 harry  # why\n   3 larry\n", gates,
 			"   1 larry\n    2      gary  # why\n   3 larry\n"},
-		"nothing between": {
-			"   1 larry\n   # so\n   5 larry\n   2 gary\n   3 larry\n", gates,
-			"   1 larry\n   # so\n   2 gary\n   3 larry\n"},
+		"every comment stays": {
+			"   1 larry\n   2 moe # a\n   # b\n   3 moe # c\n", gates,
+			"   1 larry\n    2      gary # a\n   # b\n    3      larry # c\n"},
+		"a bare wildcard doesn't take the wrong line's row": {
+			"   1 larry\n   2 moe\n   ...\n", gates,
+			"   1 larry\n    2      gary\n   ...\n"},
+		"nor does any other loose line": {
+			"   1 moe\n   larry\n", gates,
+			"    GATE   NODE\n    1      larry\n    2      gary\n   larry\n"},
+		"words that can vary stay if they were expected": {
+			"   gates split gates 1-4 had two owners for ... partition\n",
+			" gates   split  gates 1-4 ran on two nodes for 1.2 s (12:00:00-12:00:01), during partition a | b\n",
+			"    gates   split  gates 1-4 ran on two nodes for ... partition ...\n"},
+		"so do the peers of a read": {
+			"   same on gary 2 of 100 taken\n", "crdt on larry   digest b557 0b10   same on gary   1 of 100 taken\n",
+			"   crdt on larry   digest ...   same on gary   1 of 100 taken\n"},
+		"and a row that only some runs print": {
+			"   warning low on space\n", " node      larry\n warning   little space\n",
+			"    node      larry\n    warning   ... space\n"},
+		"an incarnation stays a wildcard": {
+			"   larry/1a2b 3 own exit\n", " larry/ffee   3   12:00:00   own   entry\n",
+			"    larry/...   3   ...   own   entry\n"},
 		"several in a row, and a range": {
 			"\t1-2 moe\n\t3 moe\n", gates,
 			"\t GATE   NODE\n\t 1      larry\n\t 2      gary\n\t 3      larry\n"},
@@ -69,10 +89,51 @@ func TestUpdate(t *testing.T) {
 			"   .a  =  [1,  2]\n   .b=\"x\"  # why\n   .c.#.d = 3\n", `{"a":[1,2],"b":{"x": 1},"c":[{"d":1},{"d":2}]}`,
 			"   .a  =  [1,  2]\n   .b={\"x\":1}  # why\n   .c.#.d = [1,2]\n"},
 	} {
-		const before = "start a\na> read\n"
-		got := updateScript(t, before+c.script, c.answer)
-		if want := before + c.want; got != want {
-			t.Errorf("%s: the script is now\n%q\nwant\n%q", name, got, want)
+		if got, _, err := updateRead(t, c.script, c.answer); err != nil || got != c.want {
+			t.Errorf("%s: updating\n%q\ngot (error: %v)\n%q\nwant\n%q", name, c.script, err, got, c.want)
+		}
+	}
+}
+
+// If the answer has nothing to put in an expectation's place, only the author can decide to delete it.
+func TestUpdateDropsNoCheck(t *testing.T) {
+	const gates = " 1   larry\n 2   gary\n"
+	for name, c := range map[string]struct{ expected, answer string }{
+		"a row is gone":           {"   5 moe\n   1 larry\n", gates},
+		"rows are in a new order": {"   2 gary\n   1 larry\n", gates},
+		"two lines, one row":      {"   5 moe\n   6 moe\n   2 gary\n", gates},
+		"a range is shorter":      {"   1-3 larry\n", gates},
+		"an empty answer":         {"   ok\n", ""},
+		"an empty answer on Raft": {"   raft: error\n", ""},
+		"the whole row varies":    {"   12:00:00\n", "12:00:01\n"},
+		"a row is left out":       {"   slow\n", " warning   little space\n"},
+	} {
+		got, _, err := updateRead(t, c.expected, c.answer)
+
+		if want := "--update would have to drop a check"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: updating %q: got error %v, want %q", name, c.expected, err, want)
+		}
+		if got != c.expected {
+			t.Errorf("%s: updating %q: got %q, want no change", name, c.expected, got)
+		}
+	}
+}
+
+func TestUpdateReportsEveryChange(t *testing.T) {
+	const (
+		changes = "x.park:3: note: --update changes this check\n"
+		masks   = "x.park:3: note: --update changes this check and writes ... for values that vary; make sure that it still checks enough\n"
+	)
+	for name, c := range map[string]struct{ expected, answer, want string }{
+		"no change":          {"   ok\n", "ok\n", ""},
+		"another outcome":    {"   raft: error\n", "ok\n", changes + "  - error\n  + ok\n"},
+		"a word that varies": {"   took 1ms\n", "took 2ms\n", masks + "  - took 1ms\n  + took ...\n"},
+		"a field":            {"   .a = [1]\n", `{"a":[]}`, changes + "  - .a = [1]\n  + .a = []\n"},
+		"a field that varies": {
+			`   .leader = "a"`, `{"leader":"b"}`, masks + "  - .leader = \"a\"\n  + .leader = ...\n"},
+	} {
+		if _, notes, err := updateRead(t, c.expected, c.answer); err != nil || notes != c.want {
+			t.Errorf("%s: updating %q: got notes %q and error %v, want notes %q", name, c.expected, notes, err, c.want)
 		}
 	}
 }
@@ -87,14 +148,14 @@ func TestUpdatePage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(s.lines[3].command.expected, answer{text: "y\nz\n"}, new(runState)); err != nil {
+		got, _, err := update(s, "y\nz\n")
+		if err != nil {
 			t.Fatal(err)
 		}
 		before, after, _ := strings.Cut(page, "x")
 		line := before[strings.LastIndex(before, "\n")+1:]
 		end, _, _ := strings.Cut(after, "\n")
-		if got, want := strings.Join(updated, ""), before+"y"+end+"\n"+line+"z"+after; got != want {
+		if want := before + "y" + end + "\n" + line + "z" + after; got != want {
 			t.Errorf("%s: the page is\n%q, want\n%q", name, got, want)
 		}
 	}
@@ -106,19 +167,16 @@ func TestUpdateComment(t *testing.T) {
 	const before = "<!--parking\nstart a\na> read\n"
 	for _, c := range []struct{ old, answer, want string }{
 		{"  x -->\r\n", "y\nz\n", "  y\r\n  z -->\r\n"},
-		{"  y\n  x-->", "y\n", "  y\n  -->"},
+		{"  y\n  x-->", "y\nz\n", "  y\n  z-->"},
 		{"  -  -->\n", "a --> b\n", "  a ... b  -->\n"},
 		{"  .a = 1 -->\n", `{"a":"-->"}`, `  .a = "--\u003e" -->` + "\n"},
-		{"  raft: x -->\n", "", "  raft: ... -->\n"},
-		{"  raft: y\n  raft: x -->\n", "y\n", "  raft: y\n  -->\n"},
+		{"  raft: x -->\n", "y\nz\n", "  raft: y\n  raft: z -->\n"},
 	} {
 		s, err := Parse("x.md", strings.NewReader(before+c.old))
 		if err != nil {
 			t.Fatal(err)
 		}
-		read, updated := s.lines[1].command, splitLines(s.source)
-		err = updated.replaceExpectations(append(read.expected, read.expectedOnRaft...), answer{text: c.answer, document: c.answer}, new(runState))
-		if got := strings.Join(updated, ""); err != nil || got != before+c.want {
+		if got, _, err := update(s, c.answer); err != nil || got != before+c.want {
 			t.Errorf("%q becomes %q, %v; want %q", c.old, got, err, c.want)
 		}
 	}
@@ -189,6 +247,7 @@ func TestUpdateUnderRaft(t *testing.T) {
 
 func FuzzUpdate(f *testing.F) {
 	f.Add("1-4 larry # x\n.\n a ... b", " 1   larry 12:00:00\n#\n.x\n ...\n2-3\n\"#\" (1s)\n")
+	f.Add("1 moe # x\n2-3 gary\n...", " 1   larry 12:00:00\n#\n.x\n ...\n2-3\n\"#\" (1s)\n")
 	f.Fuzz(func(t *testing.T, expected, shown string) {
 		var script strings.Builder
 		script.WriteString("start a\na> read\n")
@@ -203,17 +262,30 @@ func FuzzUpdate(f *testing.F) {
 		if c == nil || len(c.expected) == 0 || c.expected[0].path != "" || strings.ContainsFunc(strings.ReplaceAll(shown, "\n", ""), isControl) {
 			return
 		}
-		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(c.expected, answer{text: shown}, new(runState)); err != nil {
-			t.Fatal(err)
+		if len(c.expectedOnRaft) > 0 {
+			return
 		}
-		text := strings.Join(updated, "")
+		text, notes, err := update(s, shown)
+		if err != nil { // it would have dropped a check
+			return
+		}
+		if text != s.source && notes == "" {
+			t.Fatalf("updating from the answer %q changed the script without a note:\n%s", shown, text)
+		}
 		now, err := Parse("x.park", strings.NewReader(text))
 		if err != nil {
 			t.Fatalf("after updating its expectations, the script no longer parses: %v\nscript:\n%s", err, text)
 		}
-		if _, err := (answer{text: shown}).check(now.lines[1].command.expected); err != nil {
+		got, err := answer{text: shown}.check(now.lines[1].command.expected)
+		if err != nil {
 			t.Fatalf("expectations updated from the answer %q don't match that answer: %v\nscript:\n%s", shown, err, text)
+		}
+		want := 0
+		for _, x := range c.expected {
+			want += len(x.expectedRows)
+		}
+		if got < want {
+			t.Fatalf("updating from the answer %q left %d checks, want at least %d:\n%s", shown, got, want, text)
 		}
 	})
 }
