@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	markdown "github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/text"
 
 	"parking/repl"
 )
@@ -35,7 +35,7 @@ type block struct {
 // To catch steps that would be silently skipped, it first finds everything that looks like the start of a block, then
 // discards the openers that the AST accounts for. A leftover opener or a malformed block yields a [*repl.LineError].
 func readPage(file string, source []byte) (root ast.Node, blocks []block, err error) {
-	root = goldmark.DefaultParser().Parse(text.NewReader(source))
+	root = markdown.New().Parse(source)
 	openers := findOpeners(source)
 	// discard drops the matching openers in source[from:to] and reports whether there were any.
 	discard := func(from, to int, is func(opener) bool) bool {
@@ -48,15 +48,18 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 		var b block
 		switch n := n.(type) {
 		case *ast.CodeSpan: // inline code is only an example
-			if first, ok := n.FirstChild().(*ast.Text); ok {
-				discard(first.Segment.Start, n.LastChild().(*ast.Text).Segment.Stop, always)
+			for _, line := range n.Value.Indices() {
+				discard(line.Start, line.Stop, always)
 			}
-		case *ast.FencedCodeBlock:
+		case *ast.CodeBlock:
+			if n.CodeBlockKind != ast.CodeBlockKindFenced {
+				break
+			}
 			begin, end := extent(n, source)
 			fence := string(fencePattern.Find(source[begin:end]))
 			next, _, _ := bytes.Cut(source[end:], []byte("\n"))
 			isClosed := strings.HasPrefix(strings.TrimLeft(string(next), "> \t"), fence)
-			if strings.EqualFold(string(n.Language(source)), sessionFence) {
+			if strings.EqualFold(languageOf(n, source), sessionFence) {
 				discard(begin, end, always)
 				atEOF := len(bytes.TrimSpace(source[end:])) == 0
 				b, err = readFenced(n, source, isClosed || atEOF)
@@ -69,7 +72,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 			isSession := discard(begin, begin+1, func(o opener) bool { return o.isExact })
 			if isSession {
 				b, err = readComment(n, source, end)
-			} else if n.HTMLBlockType == ast.HTMLBlockType2 && n.HasClosure() { // blocks inside an ordinary comment are commented out
+			} else if isClosedComment(n, source) { // blocks inside an ordinary comment are commented out
 				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, commentBegin) })
 			}
 		}
@@ -87,12 +90,24 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 	return root, blocks, err
 }
 
+// languageOf returns the language of a fenced code block, or "" for any other node.
+func languageOf(n ast.Node, source []byte) (language string) {
+	if code, ok := n.(*ast.CodeBlock); ok {
+		language, _ = code.Language(source)
+	}
+	return language
+}
+
+func isClosedComment(n *ast.HTMLBlock, source []byte) bool {
+	return n.HTMLBlockKind == ast.HTMLBlockKind2 && strings.Contains(n.Value.Str(source), commentEnd)
+}
+
 // readFenced extracts a fenced block. On error, b.first is the offending line.
-func readFenced(n *ast.FencedCodeBlock, source []byte, isClosed bool) (b block, err error) {
-	b = block{n, lineAt(source, n.Info.Segment.Start), linesOf(n, source)}
-	afterLanguage := n.Info.Value(source)[len(n.Language(source)):]
+func readFenced(n *ast.CodeBlock, source []byte, isClosed bool) (b block, err error) {
+	b = block{n, lineAt(source, n.Info.Index().Start), linesOf(n, source)}
+	afterLanguage := n.Info.Value(source)[len(sessionFence):]
 	switch {
-	case stepLine.Match(afterLanguage):
+	case stepLine.MatchString(afterLanguage):
 		return b, errors.New("a step on the same line as the opening fence would be skipped; move it to the next line")
 	case !isClosed:
 		b.first += len(b.lines) + 1
@@ -107,7 +122,7 @@ var strayEnd = regexp.MustCompile(`(?m)-->[ \t\r]*$`)
 // readComment extracts the block from an HTML comment whose last line ends at offset end. On error, b.first is the
 // offending line.
 func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) {
-	b = block{n, lineAt(source, n.Lines().At(0).Start), linesOf(n, source)}
+	b = block{n, lineAt(source, segments(n)[0].Start), linesOf(n, source)}
 	last := len(b.lines) - 1
 	content, after, isClosed := strings.Cut(b.lines[last], commentEnd)
 	following, _, _ := bytes.Cut(source[end:], []byte(commentBegin))
@@ -149,16 +164,18 @@ func walk(root ast.Node, visit func(ast.Node) error) error {
 
 // segments returns a block's lines, excluding its fences and the markers of enclosing lists and blockquotes.
 func segments(n ast.Node) []text.Segment {
-	all := slices.Clone(n.Lines().Sliced(0, n.Lines().Len()))
-	if html, ok := n.(*ast.HTMLBlock); ok && html.HasClosure() {
-		all = append(all, html.ClosureLine)
+	switch n := n.(type) {
+	case *ast.CodeBlock:
+		return n.Value.Segments()
+	case *ast.HTMLBlock:
+		return n.Value.Segments()
 	}
-	return all
+	return n.(ast.BlockNode).Source()
 }
 
 func linesOf(n ast.Node, source []byte) (lines []string) {
 	for _, s := range segments(n) {
-		lines = append(lines, string(s.Value(source)))
+		lines = append(lines, s.Str(source))
 	}
 	return lines
 }
@@ -167,7 +184,7 @@ func linesOf(n ast.Node, source []byte) (lines []string) {
 func extent(n ast.Node, source []byte) (begin, end int) {
 	begin = n.Pos()
 	if n.Kind() == ast.KindHTMLBlock {
-		begin = n.Lines().At(0).Start // with tab indentation, Pos can overshoot a short line
+		begin = segments(n)[0].Start // with tab indentation, Pos can overshoot a short line
 	}
 	begin = bytes.LastIndexByte(source[:begin], '\n') + 1
 	if all := segments(n); len(all) > 0 {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/v2/ast"
 
 	"parking/docs/course"
 	"parking/repl"
@@ -88,7 +88,6 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		}
 		markdown := string(page[lineStart(n):end])
 		number := lineAt(page, n.Pos())
-		code, isCode := n.(*ast.FencedCodeBlock)
 		section = cmp.Or(Scene{Explanation: markdown}.Heading(), section)
 		switch {
 		case len(blocks) > 0 && blocks[0].node == n:
@@ -100,8 +99,8 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		case len(blocks) > 0 && blocks[0].node.Pos() < end:
 			number = blocks[0].first
 			err = errors.New("a lesson can't play steps inside a list or quote; move them outside it")
-		case isCode && string(code.Language(page)) == "parking-answer":
-			l.Answer = string(code.Lines().Value(page))
+		case languageOf(n, page) == "parking-answer":
+			l.Answer = strings.Join(linesOf(n, page), "")
 		case strings.HasPrefix(markdown, subjectPrefix):
 			err = l.parseSubject(markdown)
 		case strings.HasPrefix(markdown, hidePrefix):

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/v2/ast"
 )
 
 // ErrNoSession is wrapped by the error that [Parse] returns for a Markdown page with no session blocks.
@@ -64,6 +64,6 @@ func (p *parser) parseBlock(b block) error {
 
 // headingText returns a heading as one line of plain text.
 func headingText(heading ast.Node, source []byte) string {
-	text := strings.NewReplacer("*", "", "`", "").Replace(string(heading.Lines().Value(source)))
+	text := strings.NewReplacer("*", "", "`", "").Replace(strings.Join(linesOf(heading, source), ""))
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 }

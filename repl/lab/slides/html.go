@@ -7,14 +7,18 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	markdownhtml "github.com/yuin/goldmark/v2/renderer/html"
 
 	"parking/repl/lab/session"
 )
 
-// markdown keeps goldmark's safe defaults, which drop raw HTML and script URLs.
-var markdown = goldmark.New(goldmark.WithExtensions(extension.Table))
+var (
+	markdown = parser.New(parser.WithExtensions(extension.NewTableParser()))
+	// renderer keeps goldmark's safe defaults, which drop raw HTML and script URLs.
+	renderer = markdownhtml.New(markdownhtml.WithExtensions(extension.NewTableHTMLRenderer()))
+)
 
 // ToHTML renders Markdown for the live page. Relative links, which point into the manual, become plain text.
 func ToHTML(source string) string {
@@ -25,7 +29,8 @@ func ToHTML(source string) string {
 		return session.Link.ReplaceAllString(link, "$1")
 	})
 	var out bytes.Buffer
-	_ = markdown.Convert([]byte(source), &out) // writing to a buffer cannot fail
+	text := []byte(source)
+	_ = renderer.Render(&out, text, markdown.Parse(text)) // writing to a buffer cannot fail
 	return out.String()
 }
 
