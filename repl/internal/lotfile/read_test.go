@@ -1,8 +1,11 @@
 package lotfile
 
 import (
-	_ "embed"
+	"bytes"
+	"embed"
+	"encoding/json"
 	"fmt"
+	"io/fs"
 	"reflect"
 	"regexp"
 	"slices"
@@ -17,6 +20,36 @@ import (
 //
 //go:embed testdata/example.json
 var exampleLot string
+
+// releasedLots holds lots that releases saved, named after their commits. Never change these files.
+//
+//go:embed testdata/releases
+var releasedLots embed.FS
+
+func TestLotsOfEarlierReleases(t *testing.T) {
+	paths, _ := fs.Glob(releasedLots, "testdata/releases/*") // go:embed guarantees at least one
+	for _, path := range paths {
+		content, _ := releasedLots.ReadFile(path)
+		var want map[string]any
+		if err := json.Unmarshal(content, &want); err != nil {
+			t.Fatalf("decoding %s: %v", path, err)
+		}
+
+		saved, err := Read(path, bytes.NewReader(content))
+		if err != nil {
+			t.Fatalf("reading %s: %v", path, err)
+		}
+
+		var got map[string]any
+		encoded, _ := json.Marshal(saved)
+		_ = json.Unmarshal(encoded, &got)
+		for _, field := range []string{"saved", "ledger", "spaces", "gates", "vehicles"} {
+			if !reflect.DeepEqual(got[field], want[field]) {
+				t.Errorf("reading %s: got %s %v, want %v", path, field, got[field], want[field])
+			}
+		}
+	}
+}
 
 func TestSavedLot(t *testing.T) {
 	want, err := Read("x", strings.NewReader(exampleLot))
