@@ -124,7 +124,7 @@ func configFileError(path string, text []byte, err error) error {
 		if problem.Stage == yaml.ReaderStage { // the encoding has been checked already
 			return Usagef("%s contains control characters; save it as plain text", path)
 		}
-		line = errorLine(problem)
+		line = errorLine(problem, []rune(string(text)))
 	}
 	hint := ""
 	if bytes.ContainsRune(text, '\u00a0') { // YAML doesn't treat a non-breaking space as whitespace
@@ -137,11 +137,12 @@ func configFileError(path string, text []byte, err error) error {
 
 // errorLine returns the line to check. A missing colon, quote or bracket is only noticed further down, so it prefers
 // the line on which the token or list began.
-func errorLine(err *yaml.LoadError) int {
+func errorLine(err *yaml.LoadError, text []rune) int {
 	inToken := err.Stage == yaml.ScannerStage && err.ContextMark.Line > 1
-	inList := err.Stage == yaml.ParserStage && err.ContextMark.Column > 1
+	context := string(text[min(err.ContextMark.Index, len(text)):])
+	inList := err.Stage == yaml.ParserStage && (strings.HasPrefix(context, "[") || strings.HasPrefix(context, "{"))
 	if inToken || inList {
-		return err.ContextMark.Line
+		return max(err.ContextMark.Line, 1)
 	}
 	return max(err.Mark.Line, 1)
 }

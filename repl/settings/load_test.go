@@ -91,6 +91,7 @@ func TestLenientYAML(t *testing.T) {
 			"# für uns\r\ncookie: \"ü\\'s\"# 1\r\ncluster: 'a'#2\r\n", map[string]any{"cookie": "ü's", "cluster": "a"},
 		},
 		"the same characters in a value": {`cookie: a"#\'-]`, map[string]any{"cookie": `a"#\'-]`}},
+		"bare hyphen in braces":          {`{file: -}`, map[string]any{"file": []string{"-"}}},
 		"bare hyphen in a list":          {`file: [-]`, map[string]any{"file": []string{"-"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -127,6 +128,7 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 		"ack: 1\njoin: [a:1\nui: off\n":         "check line 2",
 		"ack: 1\n\tui: off\n":                   "check line 2",
 		"# ours\nack: 1\n- limozeen\n":          "check line 3",
+		"  ack: 1\n  gates: 2\n  - limozeen\n":  "check line 3",
 		"ack: 1\ncookie: *limozeen\n":           "check line 2",
 	} {
 		_, err := settingsIn(t, text)

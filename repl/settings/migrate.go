@@ -27,7 +27,7 @@ func migrate(text []byte) []byte {
 			rest = " " + rest
 		case strings.HasPrefix(rest, `\'`): // cookie: "it\'s"
 			rest = rest[1:]
-		case strings.HasPrefix(rest, "-]"), strings.HasPrefix(rest, "-,"): // file: [-]
+		case strings.HasPrefix(rest, "-]"), strings.HasPrefix(rest, "-,"), strings.HasPrefix(rest, "-}"): // file: [-]
 			rest = `"-"` + rest[1:]
 		default:
 			return text
