@@ -7,7 +7,7 @@ import (
 
 // Users run --update to upgrade their sessions, so it must never drop or weaken a check silently:
 //
-//   - It doesn't delete expectations. If the answer has too few rows to replace them, the session fails.
+//   - It doesn't delete expectations. If the answer has no row that could replace one, the session fails.
 //   - It doesn't mask a word that a line expected and that the answer still has.
 //   - It reports every correction, because only the author can tell new wording from a wrong answer.
 
@@ -56,8 +56,16 @@ func correctRows(expected []expectation, a answer, state *runState) (all []corre
 	rows := strings.Split(a.text, "\n")
 	masked := state.maskRows(a.text)
 	for _, g := range findGaps(expected, rows) {
+		// If other expectations match, the answer hasn't been reworded as a whole. A row that shares no word with those in
+		// its place has then gone, and what is left may be just a table's heading.
+		hasAnchor := len(g.wrong) < len(expected)
+		available := bareWords(strings.Join(rows[g.from:g.to], " "))
+		isRowGone := false
 		for _, row := range g.missing {
 			want := bareWords(row)
+			if hasAnchor && len(subtract(want, available)) == len(want) {
+				isRowGone = true
+			}
 			if i := closestRow(rows[:g.to], g.from, want); i < g.to {
 				masked[i] = unmask(masked[i], rows[i], want)
 			}
@@ -68,7 +76,7 @@ func correctRows(expected []expectation, a answer, state *runState) (all []corre
 				texts = append(texts, text)
 			}
 		}
-		if len(texts) < len(g.missing) {
+		if isRowGone || len(texts) < len(g.missing) {
 			const what = "unexpected answer; --update would have to drop a check, so correct or delete it yourself"
 			return nil, &mismatchError{line: g.wrong[0].line, what: what, expected: strings.Join(g.missing, "\n"), seen: a.text}
 		}

@@ -68,7 +68,7 @@ func TestUpdate(t *testing.T) {
 			"\t1-2 moe\n\t3 moe\n", gates,
 			"\t GATE   NODE\n\t 1      larry\n\t 2      gary\n\t 3      larry\n"},
 		"line ends stay": {
-			"   5 larry\r\n   3 larry\r\n", " 2   gary\n 3   larry\n",
+			"   5 gary\r\n   3 larry\r\n", " 2   gary\n 3   larry\n",
 			"    2   gary\r\n   3 larry\r\n"},
 		"no end at all": {
 			"   5 larry", " 2   gary\n 3   larry\n",
@@ -100,6 +100,7 @@ func TestUpdateDropsNoCheck(t *testing.T) {
 	const gates = " 1   larry\n 2   gary\n"
 	for name, c := range map[string]struct{ expected, answer string }{
 		"a row is gone":           {"   5 moe\n   1 larry\n", gates},
+		"the first row is gone":   {"   AAA\n   BBB\n", "PLATE GATE\nBBB 1\n"},
 		"rows are in a new order": {"   2 gary\n   1 larry\n", gates},
 		"two lines, one row":      {"   5 moe\n   6 moe\n   2 gary\n", gates},
 		"a range is shorter":      {"   1-3 larry\n", gates},
@@ -167,7 +168,7 @@ func TestUpdateComment(t *testing.T) {
 	const before = "<!--parking\nstart a\na> read\n"
 	for _, c := range []struct{ old, answer, want string }{
 		{"  x -->\r\n", "y\nz\n", "  y\r\n  z -->\r\n"},
-		{"  y\n  x-->", "y\nz\n", "  y\n  z-->"},
+		{"  y\n  x 1-->", "y\nz 1\n", "  y\n  z 1-->"},
 		{"  -  -->\n", "a --> b\n", "  a ... b  -->\n"},
 		{"  .a = 1 -->\n", `{"a":"-->"}`, `  .a = "--\u003e" -->` + "\n"},
 		{"  raft: x -->\n", "y\nz\n", "  raft: y\n  raft: z -->\n"},

@@ -142,6 +142,9 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 		if ctx.Err() != nil {
 			return failed
 		}
+		if d.Update && r.Err != nil {
+			fmt.Fprintf(out, "%s: not updated, because the session failed\n", script.File)
+		}
 		if r.Updated() > 0 {
 			if err := r.Save(script.File); err != nil {
 				return err
