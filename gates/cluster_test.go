@@ -21,7 +21,7 @@ type fakeCluster struct {
 type fakeNode struct {
 	*Controller
 	cluster *fakeCluster
-	site    lot.Site
+	layout  lot.Layout
 	crashed bool
 	cutOff  map[string]bool // nodes on the other side of a partition
 	split   []lot.GateID    // gates reported to OnSplit
@@ -38,7 +38,7 @@ type fakeNode struct {
 func startCluster(t *testing.T, gates int, names ...string) *fakeCluster {
 	w := &fakeCluster{t: t, nodes: make(map[string]*fakeNode)}
 	for _, name := range names {
-		n := &fakeNode{cluster: w, site: lot.Site{Gates: gates, Claims: make(map[lot.GateID][]Claim)}, cutOff: make(map[string]bool)}
+		n := &fakeNode{cluster: w, layout: lot.Layout{Gates: gates, Claims: make(map[lot.GateID][]Claim)}, cutOff: make(map[string]bool)}
 		n.Controller = NewController(Config{
 			Self: host(name), Ledger: n, Members: n.members, Peers: fakePeers{n}, Log: slog.New(slog.DiscardHandler),
 			Joined: func() bool { return !n.isForgetful }, HasQuorum: func() bool { return !n.isMinority }, Ready: func(context.Context) error { return nil }, CheckNode: func(string) error { return nil },
@@ -54,7 +54,7 @@ func startCluster(t *testing.T, gates int, names ...string) *fakeCluster {
 		})
 		w.mu.Lock()
 		for _, o := range w.nodes {
-			n.site.Claims = clone(o.site.Claims)
+			n.layout.Claims = clone(o.layout.Claims)
 		}
 		w.nodes[name] = n
 		w.mu.Unlock()
@@ -116,12 +116,12 @@ func (n *fakeNode) Record(_ context.Context, r lot.Request) (lot.Receipt, error)
 	}
 	n.last = r
 	for _, c := range r.Claims {
-		if lot.HighestEpoch(n.site.Claims[c.Gate]) >= c.Epoch {
+		if lot.HighestEpoch(n.layout.Claims[c.Gate]) >= c.Epoch {
 			continue
 		}
 		for _, o := range n.cluster.nodes {
 			if o == n || n.reaches(o) {
-				o.site.Claims[c.Gate] = []Claim{c.Claim}
+				o.layout.Claims[c.Gate] = []Claim{c.Claim}
 			}
 		}
 	}
@@ -134,12 +134,12 @@ func (n *fakeNode) refuseAll(err error) {
 	n.refusal = err
 }
 
-func (n *fakeNode) Site() lot.Site {
+func (n *fakeNode) Layout() lot.Layout {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
-	site := n.site
-	site.Claims = clone(site.Claims)
-	return site
+	layout := n.layout
+	layout.Claims = clone(layout.Claims)
+	return layout
 }
 
 func (n *fakeNode) Passed() map[lot.GateID]lot.Passed { return n.passed }
@@ -149,7 +149,7 @@ func (w *fakeCluster) heal() {
 	all := make(map[lot.GateID][]Claim)
 	for _, n := range w.nodes {
 		clear(n.cutOff)
-		for g, claims := range n.site.Claims {
+		for g, claims := range n.layout.Claims {
 			for _, c := range claims {
 				if !slices.Contains(all[g], c) {
 					all[g] = append(all[g], c)
@@ -158,7 +158,7 @@ func (w *fakeCluster) heal() {
 		}
 	}
 	for _, n := range w.nodes {
-		n.site.Claims = clone(all)
+		n.layout.Claims = clone(all)
 	}
 	w.mu.Unlock()
 	w.settle()
@@ -184,7 +184,7 @@ func (n fakePeers) Pass(ctx context.Context, node string, g lot.GateID, p Passag
 	if err != nil {
 		return r, err
 	}
-	return o.Keeper.Pass(ctx, g, p)
+	return o.Supervisor.Pass(ctx, g, p)
 }
 
 func (n fakePeers) Crash(ctx context.Context, node string, g lot.GateID) error {
@@ -192,7 +192,7 @@ func (n fakePeers) Crash(ctx context.Context, node string, g lot.GateID) error {
 	if err != nil {
 		return err
 	}
-	return o.Keeper.Crash(ctx, g)
+	return o.Supervisor.Crash(ctx, g)
 }
 
 func (n fakePeers) HandOver(ctx context.Context, node string, g lot.GateID, to, reason string) error {
@@ -218,7 +218,7 @@ func (w *fakeCluster) checkEachRunsOnce(when string) {
 	runs := make(map[lot.GateID][]string)
 	gates := 0
 	for name, n := range w.nodes {
-		gates = n.site.Gates
+		gates = n.layout.Gates
 		for _, g := range n.Running() {
 			if !n.crashed {
 				runs[g] = append(runs[g], name)
@@ -242,7 +242,7 @@ func (w *fakeCluster) wantAll(when, name string) {
 	w.t.Helper()
 	w.settle()
 	w.checkEachRunsOnce(when)
-	if n := w.nodes[name]; len(n.Running()) != n.site.Gates {
+	if n := w.nodes[name]; len(n.Running()) != n.layout.Gates {
 		w.t.Errorf("%s: %s runs only the gates %v", when, name, n.Running())
 	}
 }

@@ -35,14 +35,14 @@ type Passage struct {
 
 // A Book is the callback that records a passage in the ledger. It returns a receipt, or a [*lot.Refusal] if the vehicle
 // may not pass. Different gates may call it concurrently.
-type Book[R any] func(lot.GateID, Passage) (receipt R, err error)
+type RecordFunc[R any] func(lot.GateID, Passage) (receipt R, err error)
 
 // A gate is an actor that handles one request at a time. Its mailbox is unbuffered, so no request is ever left in a
 // queue: one whose sender gives up is never handled, and senders that are waiting when the gate crashes are served
 // after it restarts.
 type gate[R any] struct {
 	id      lot.GateID
-	book    Book[R]
+	book    RecordFunc[R]
 	mailbox chan request[R]
 	cancel  context.CancelFunc // stops the gate after its current request
 	stopped chan struct{}      // closed when the supervisor exits

@@ -44,8 +44,8 @@ func (c *Controller) Retire(ctx context.Context) {
 // placeWithout returns the placement that would result if the excluded hosts were down.
 func (c *Controller) placeWithout(excluded ...Host) map[lot.GateID]Host {
 	live := slices.DeleteFunc(Live(c.Members()), func(h Host) bool { return slices.Contains(excluded, h) })
-	site := c.Ledger.Site()
-	return Place(site.Gates, live, Holders(site, live))
+	layout := c.Ledger.Layout()
+	return Place(layout.Gates, live, Owners(layout, live))
 }
 
 // HandOver stops a local gate, asks another node to take it, and returns the receipt for that node's claim. If the
@@ -84,7 +84,7 @@ func (c *Controller) Take(ctx context.Context, from string, g lot.GateID, reason
 	case ctx.Err() != nil: // the old owner may have given up and restarted the gate
 		return claim, lot.Refuse(lot.Refused, "%s was too slow to take gate %d", c.Self.Node, g)
 	}
-	next := Claim{Host: c.Self, Epoch: lot.HighestEpoch(c.Ledger.Site().Claims[g]) + 1, Reason: reason}
+	next := Claim{Host: c.Self, Epoch: lot.HighestEpoch(c.Ledger.Layout().Claims[g]) + 1, Reason: reason}
 	claim, err = c.Ledger.Record(ctx, lot.Request{Claims: []lot.GateClaim{{Gate: g, Claim: next}}, For: from})
 	if err == nil {
 		c.Start(g)
@@ -106,18 +106,18 @@ type Transfer struct {
 }
 
 // Holdings is a snapshot of gate ownership.
-type Holdings struct {
+type Ownership struct {
 	total  int                  // number of gates
 	claims map[lot.GateID]Claim // winning claim for each gate
 	live   []Host
 }
 
 // Holdings takes a snapshot of gate ownership as this node sees it.
-func (c *Controller) Holdings() Holdings {
-	site := c.Ledger.Site()
-	h := Holdings{total: site.Gates, claims: make(map[lot.GateID]Claim), live: Live(c.Members())}
-	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
-		if claim, ok := Winner(site.Claims[g], h.live); ok {
+func (c *Controller) Ownership() Ownership {
+	layout := c.Ledger.Layout()
+	h := Ownership{total: layout.Gates, claims: make(map[lot.GateID]Claim), live: Live(c.Members())}
+	for g := lot.GateID(1); int(g) <= layout.Gates; g++ {
+		if claim, ok := Winner(layout.Claims[g], h.live); ok {
 			h.claims[g] = claim
 		}
 	}
@@ -129,7 +129,7 @@ func (c *Controller) Holdings() Holdings {
 //
 // It modifies h: a gate with no live owner inherits its owner from last, so that the next comparison still knows where
 // the gate came from. This happens after a partition, when a claim can arrive before its host is marked alive.
-func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer) {
+func (h Ownership) TransfersSince(last Ownership, self Host) (transfers []Transfer) {
 	closed := Transfer{Closed: true, Reason: fmt.Sprintf("set gates %d", h.total)}
 	for g := lot.GateID(1); int(g) <= max(last.total, h.total); g++ {
 		was, had := last.claims[g]

@@ -47,7 +47,7 @@ func Live(members []Member) (hosts []Host) {
 // is filled in.
 type Situation struct {
 	Self    Host
-	Site    lot.Site // gate count and claims
+	Layout  lot.Layout // gate count and claims
 	Members []Member
 	Running func(lot.GateID) bool // whether the gate is running on this node
 	Moving  func(lot.GateID) bool // whether this node is handing the gate over
@@ -71,15 +71,15 @@ type Plan struct {
 func Decide(s Situation) Plan {
 	p := Plan{Run: make(map[lot.GateID]bool)}
 	live := Live(s.Members)
-	place := Place(s.Site.Gates, live, Holders(s.Site, live))
+	place := Place(s.Layout.Gates, live, Owners(s.Layout, live))
 	claim := func(g lot.GateID, reason string) {
 		p.Claims = append(p.Claims, lot.GateClaim{
 			Gate:  g,
-			Claim: Claim{Host: s.Self, Epoch: lot.HighestEpoch(s.Site.Claims[g]) + 1, Reason: reason},
+			Claim: Claim{Host: s.Self, Epoch: lot.HighestEpoch(s.Layout.Claims[g]) + 1, Reason: reason},
 		})
 	}
-	for g := lot.GateID(1); int(g) <= s.Site.Gates; g++ {
-		claims := s.Site.Claims[g]
+	for g := lot.GateID(1); int(g) <= s.Layout.Gates; g++ {
+		claims := s.Layout.Claims[g]
 		winner, held := Winner(claims, live)
 		switch {
 		case s.Moving(g):
@@ -110,10 +110,10 @@ func Decide(s Situation) Plan {
 }
 
 // Holders returns each gate's owner, as chosen by [Winner]. Orphaned gates are omitted.
-func Holders(site lot.Site, live []Host) map[lot.GateID]Host {
-	holders := make(map[lot.GateID]Host, site.Gates)
-	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
-		if c, ok := Winner(site.Claims[g], live); ok {
+func Owners(layout lot.Layout, live []Host) map[lot.GateID]Host {
+	holders := make(map[lot.GateID]Host, layout.Gates)
+	for g := lot.GateID(1); int(g) <= layout.Gates; g++ {
+		if c, ok := Winner(layout.Claims[g], live); ok {
 			holders[g] = c.Host
 		}
 	}
@@ -142,7 +142,7 @@ func claimedByOthers(claims []Claim, self Host) bool {
 }
 
 func orphanReason(s Situation, g lot.GateID) string {
-	if claims := s.Site.Claims[g]; len(claims) > 0 {
+	if claims := s.Layout.Claims[g]; len(claims) > 0 {
 		last := claims[0].Host
 		i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Host == last })
 		switch {
@@ -156,7 +156,7 @@ func orphanReason(s Situation, g lot.GateID) string {
 		return last.Node + ownerFailed
 	}
 	switch {
-	case len(s.Site.Claims[1]) > 0:
+	case len(s.Layout.Claims[1]) > 0:
 		return ReasonNew
 	case len(Live(s.Members)) == 1:
 		return ReasonFirst

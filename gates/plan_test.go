@@ -48,7 +48,7 @@ func TestDecide(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := Decide(Situation{
-				Self: larry, Members: c.members, Site: lot.Site{Gates: 1, Claims: map[lot.GateID][]Claim{1: c.claims}},
+				Self: larry, Members: c.members, Layout: lot.Layout{Gates: 1, Claims: map[lot.GateID][]Claim{1: c.claims}},
 				Running: func(lot.GateID) bool { return c.running },
 				Moving:  func(lot.GateID) bool { return c.moving },
 				Waiting: map[lot.GateID]bool{1: c.waiting},
@@ -75,11 +75,11 @@ func TestDecide(t *testing.T) {
 func TestPlansRunEachGateOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n, alive, _ := drawHolders(t)
-		site := lot.Site{Gates: n, Claims: make(map[lot.GateID][]Claim)}
+		layout := lot.Layout{Gates: n, Claims: make(map[lot.GateID][]Claim)}
 		for g := lot.GateID(1); int(g) <= n; g++ {
 			for range rapid.IntRange(0, 3).Draw(t, "claims") {
 				h := rapid.SampledFrom(append(slices.Clone(alive), host("dead"))).Draw(t, "claimant")
-				site.Claims[g] = append(site.Claims[g], Claim{Host: h, Epoch: rapid.Uint64Range(1, 3).Draw(t, "epoch")})
+				layout.Claims[g] = append(layout.Claims[g], Claim{Host: h, Epoch: rapid.Uint64Range(1, 3).Draw(t, "epoch")})
 			}
 		}
 		var members []Member
@@ -89,9 +89,9 @@ func TestPlansRunEachGateOnce(t *testing.T) {
 		not := func(lot.GateID) bool { return false }
 		for round := range 2 {
 			runs, claims := make(map[lot.GateID]int), 0
-			next := lot.Site{Gates: n, Claims: maps.Clone(site.Claims)}
+			next := lot.Layout{Gates: n, Claims: maps.Clone(layout.Claims)}
 			for _, h := range alive {
-				p := Decide(Situation{Self: h, Site: site, Members: members, Running: not, Moving: not})
+				p := Decide(Situation{Self: h, Layout: layout, Members: members, Running: not, Moving: not})
 				for g := range p.Run {
 					runs[g]++
 				}
@@ -102,13 +102,13 @@ func TestPlansRunEachGateOnce(t *testing.T) {
 			}
 			for g := lot.GateID(1); int(g) <= n; g++ {
 				if runs[g] != 1 {
-					t.Fatalf("round %d: %d nodes run gate %d; claims %v", round, runs[g], g, site.Claims[g])
+					t.Fatalf("round %d: %d nodes run gate %d; claims %v", round, runs[g], g, layout.Claims[g])
 				}
 			}
 			if round == 1 && claims > 0 {
 				t.Fatalf("the nodes claim %d gates again", claims)
 			}
-			site = next
+			layout = next
 		}
 	})
 }

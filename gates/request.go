@@ -36,7 +36,7 @@ type Peers interface {
 func (c *Controller) Pass(ctx context.Context, g lot.GateID, p Passage) (receipt lot.Receipt, err error) {
 	err = c.callOwner(ctx, g, func(ctx context.Context, node string) error {
 		if node == c.Self.Node {
-			receipt, err = c.Keeper.Pass(ctx, g, p)
+			receipt, err = c.Supervisor.Pass(ctx, g, p)
 		} else {
 			receipt, err = c.Peers.Pass(ctx, node, g, p)
 		}
@@ -49,7 +49,7 @@ func (c *Controller) Pass(ctx context.Context, g lot.GateID, p Passage) (receipt
 func (c *Controller) Crash(ctx context.Context, g lot.GateID) error {
 	return c.callOwner(ctx, g, func(ctx context.Context, node string) error {
 		if node == c.Self.Node {
-			return c.Keeper.Crash(ctx, g)
+			return c.Supervisor.Crash(ctx, g)
 		}
 		return c.Peers.Crash(ctx, node, g)
 	})
@@ -83,8 +83,8 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 		return 0, err
 	}
 	live := Live(c.Members())
-	site := c.Ledger.Site()
-	for _, m := range Spread(site.Gates, live, Holders(site, live)) {
+	layout := c.Ledger.Layout()
+	for _, m := range Spread(layout.Gates, live, Owners(layout, live)) {
 		err := c.Move(ctx, m.Gate, m.To.Node)
 		// A failed move is harmless if another node has just made the same one.
 		owner, ok := c.owner(m.Gate)
@@ -98,7 +98,7 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 		return moved, nil
 	}
 	// Spread treats orphans as already placed, so a balanced plan doesn't prove that every gate is running.
-	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
+	for g := lot.GateID(1); int(g) <= layout.Gates; g++ {
 		if err := c.awaitOwner(ctx, g); err != nil {
 			return 0, err
 		}
@@ -118,7 +118,7 @@ func (c *Controller) awaitOwner(ctx context.Context, g lot.GateID) error {
 }
 
 func (c *Controller) owner(g lot.GateID) (Host, bool) {
-	claim, ok := Winner(c.Ledger.Site().Claims[g], Live(c.Members()))
+	claim, ok := Winner(c.Ledger.Layout().Claims[g], Live(c.Members()))
 	return claim.Host, ok
 }
 
@@ -141,7 +141,7 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 	defer retry.Stop()
 	giveUp := time.Now().Add(retryTimeout)
 	for {
-		if err := lot.CheckGate(g, c.Ledger.Site().Gates); err != nil {
+		if err := lot.CheckGate(g, c.Ledger.Layout().Gates); err != nil {
 			return err
 		}
 		owner, found := c.owner(g)
@@ -204,10 +204,10 @@ func (s State) State() string {
 // States returns the state of every open gate, in order.
 func (c *Controller) States() (states []State) {
 	live := Live(c.Members())
-	site := c.Ledger.Site()
+	layout := c.Ledger.Layout()
 	passed := c.Ledger.Passed()
-	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
-		claims := site.Claims[g]
+	for g := lot.GateID(1); int(g) <= layout.Gates; g++ {
+		claims := layout.Claims[g]
 		s := State{Gate: g, Epoch: lot.HighestEpoch(claims), In: passed[g].In, Out: passed[g].Out}
 		for _, h := range Claimants(claims, live) {
 			if h != c.Self || c.Runs(g) { // a local gate that is starting or being handed over doesn't count

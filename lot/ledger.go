@@ -29,7 +29,7 @@ type Ledger interface {
 	// [Refusal] means that nothing changed, unless its code is [Unknown].
 	Record(ctx context.Context, r Request) (Receipt, error)
 	// Site returns the settings and gate claims from the local replica, without waiting for other nodes.
-	Site() Site
+	Layout() Layout
 	// Passed returns how many vehicles have ever passed each gate.
 	Passed() map[GateID]Passed
 }
@@ -111,7 +111,7 @@ type Receipt struct {
 }
 
 // A Site is a snapshot of a lot's settings and gate claims. Callers must not modify it.
-type Site struct {
+type Layout struct {
 	Gates  int
 	Spaces int
 	Claims map[GateID][]Claim // a gate has several claims only if they were concurrent, as in a partition

@@ -13,8 +13,8 @@ import (
 // A reporter tells the user when gates change owners, and when the cluster's settings override those from the command
 // line.
 type reporter struct {
-	node           *Node
-	holdingsAtJoin gates.Holdings // read-only once the node is ready
+	node            *Node
+	ownershipAtJoin gates.Ownership // read-only once the node is ready
 
 	mu                 sync.Mutex
 	unreportedSettings []lot.Setting // given on the command line, and not yet reported as overridden
@@ -29,7 +29,7 @@ func newReporter(n *Node, settings []lot.Setting) *reporter {
 	}
 	n.Bus.ClusterJoined.Attach(func(event.ClusterJoined) {
 		if !n.Life.IsReady() {
-			r.holdingsAtJoin = n.Controller.Holdings()
+			r.ownershipAtJoin = n.Controller.Ownership()
 		}
 		r.reportSettings(true)
 	})
@@ -43,9 +43,9 @@ func (r *reporter) run(ctx context.Context) {
 	}
 	var transfers sync.WaitGroup
 	defer transfers.Wait()
-	transfers.Go(func() { n.feed.PublishTransfers(ctx, n.Controller, r.holdingsAtJoin) })
+	transfers.Go(func() { n.feed.PublishTransfers(ctx, n.Controller, r.ownershipAtJoin) })
 	for {
-		changed := n.Bus.SiteChanged.Next()
+		changed := n.Bus.LayoutChanged.Next()
 		r.reportSettings(false)
 		if !wait.Until(ctx, changed) {
 			return

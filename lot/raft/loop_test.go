@@ -85,7 +85,7 @@ func TestStatusIsReportedBeforeSending(t *testing.T) {
 		for _, l := range loops {
 			go func() { _ = l.Run(t.Context()) }()
 		}
-		for !loops[0].Status().IsFounded {
+		for !loops[0].Status().IsBootstrapped {
 			time.Sleep(tick)
 		}
 		if _, err := loops[0].Write([]byte("+A")); err != nil || appends.Load() == 0 {

@@ -13,7 +13,7 @@ type Status struct {
 	Self   Peer
 	Leader ID // 0 if there is none
 	// IsFounded is true once the group has had two voters, which it needs before it accepts commands.
-	IsFounded bool
+	IsBootstrapped bool
 	// HasJoined is true once this member has caught up with the log and, if the group needs its vote, become a voter.
 	// It is false while IsSuperseded is true.
 	HasJoined bool
@@ -54,7 +54,7 @@ func (m *GroupMember) status() Status {
 	return Status{
 		Self:            m.Self(),
 		Leader:          m.leader,
-		IsFounded:       m.milestones.isEstablished,
+		IsBootstrapped:  m.milestones.isEstablished,
 		HasJoined:       m.startup.hasJoined && !m.splitBrain.isSuperseded,
 		IsCurrent:       m.reads.isCurrent,
 		IsSuperseded:    m.splitBrain.isSuperseded,
@@ -96,7 +96,7 @@ func (s Status) Silence() time.Duration {
 }
 
 func (s Status) equalsExceptHeard(o Status) bool {
-	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
+	return s.Self == o.Self && s.Leader == o.Leader && s.IsBootstrapped == o.IsBootstrapped && s.HasJoined == o.HasJoined &&
 		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting && s.Commit == o.Commit &&
 		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.recentlyApplied == o.recentlyApplied && s.ended == o.ended &&
 		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) &&

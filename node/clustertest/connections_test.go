@@ -22,7 +22,7 @@ func (n *testNode) watchPushes(cfg *node.Config) {
 	n.pushesDirectly.Store(cfg.Push == node.Fanout || cfg.Ledger == node.RaftLedger)
 	var recorded atomic.Int64
 	n.Events().Applied.Attach(func(a event.Applied) {
-		if a.Way.IsLocal() && recorded.Add(int64(len(a.Changes))) > busyWriter {
+		if a.Via.IsLocal() && recorded.Add(int64(len(a.Changes))) > busyWriter {
 			n.pushesDirectly.Store(true)
 		}
 	})

@@ -183,7 +183,7 @@ func (s *sim) healSelected(at string, which node.Selection) {
 	mayStayApart := s.isSlow() || refutesSlowly
 	text := fmt.Sprintf("heal %+v", which)
 	run := func(ctx context.Context, n *testNode) error {
-		resumed, _, err := n.Mend(ctx, which)
+		resumed, _, err := n.HealProcesses(ctx, which)
 		_, _, apart, healErr := n.Heal(ctx, which)
 		backErr := n.Back(ctx, resumed...)
 		isApart := backErr != nil || len(apart) > 0

@@ -35,7 +35,7 @@ func startClass(t *testing.T, l *lab) (d *disks, restart func(name string) *test
 }
 
 func gateHolders(n *testNode) map[lot.GateID]lot.Host {
-	return gates.Holders(n.Replica.Site(), n.View.Live())
+	return gates.Owners(n.Replica.Layout(), n.View.Live())
 }
 
 // The first node has no --join, so after a restart it is alone and takes every gate. Once the others find it, it must

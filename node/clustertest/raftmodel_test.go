@@ -124,7 +124,7 @@ func (r *applyChecker) check(name string, owners map[lot.GateID]lot.Host, a even
 	fail := func(format string, args ...any) {
 		r.violations = append(r.violations, name+": "+fmt.Sprintf(format, args...))
 	}
-	if a.Whole {
+	if a.IsFullState {
 		clear(owners)
 		return false
 	}

@@ -33,7 +33,7 @@ const groupTimeout = 3 * time.Second
 func (l *Ledger) PullFrom(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
-	for !l.loop.Status().IsFounded {
+	for !l.loop.Status().IsBootstrapped {
 		if !wait.For(ctx, 5*time.Millisecond) {
 			return lot.Refuse(lot.Unreachable, "%s and %s have no common group yet", l.Self.Node, node)
 		}

@@ -11,7 +11,7 @@ import (
 type crdtOnly struct{}
 
 // Found does nothing. The first leader bootstraps the lot instead, in initLot.
-func (crdtOnly) Found([]lot.Setting) {}
+func (crdtOnly) Bootstrap([]lot.Setting) {}
 
 // AdoptCluster does nothing, since all nodes get the same settings and claims from the log.
 func (crdtOnly) AdoptCluster() (changed bool) { return false }

@@ -125,9 +125,9 @@ func (l *Ledger) initLot(ctx context.Context) {
 			wait.Until(ctx, changed)
 			continue
 		}
-		if s := l.loop.Status(); s.IsFounded && s.Leader == s.Self.ID {
+		if s := l.loop.Status(); s.IsBootstrapped && s.Leader == s.Self.ID {
 			r := lot.Request{Settings: l.Initial}
-			for g := 1; g <= l.Site().Gates; g++ {
+			for g := 1; g <= l.Layout().Gates; g++ {
 				r.Claims = append(r.Claims, lot.GateClaim{
 					Gate:  lot.GateID(g),
 					Claim: lot.Claim{Host: l.Self, Epoch: 1, Reason: gates.ReasonFirst},
@@ -201,7 +201,7 @@ func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, 
 
 // localEpoch returns the epoch of this node's claim to g, or 0 if it has none. The epoch serves as a fencing token.
 func (l *Ledger) localEpoch(g lot.GateID) uint64 {
-	for _, c := range l.Replica.Site().Claims[g] {
+	for _, c := range l.Replica.Layout().Claims[g] {
 		if c.Host == l.Self {
 			return c.Epoch
 		}
@@ -211,8 +211,8 @@ func (l *Ledger) localEpoch(g lot.GateID) uint64 {
 
 // Site returns the lot's claims and settings. Until the lot is initialised, the number of gates comes from
 // [Config.Initial].
-func (l *Ledger) Site() lot.Site {
-	s := l.Replica.Site()
+func (l *Ledger) Layout() lot.Layout {
+	s := l.Replica.Layout()
 	if s.Gates == 0 {
 		for _, i := range l.Initial {
 			if i.Name == "gates" {

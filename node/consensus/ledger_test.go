@@ -100,7 +100,7 @@ func TestEachProblem(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		check("alone", "waiting for a second node", "this lot takes entries once 2 nodes run; start another: parking --sname gary --ledger raft")
-		if s := larry.Site(); s.Gates != 12 {
+		if s := larry.Layout(); s.Gates != 12 {
 			t.Errorf("before the lot opens, it has %d gates", s.Gates)
 		}
 		g.start("gary")
@@ -154,7 +154,7 @@ func TestVehiclesNeedClaimOfGate(t *testing.T) {
 				if err := n.CatchUp(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				epoch := slices.MaxFunc(n.Site().Claims[g], lot.Claim.Compare).Epoch
+				epoch := slices.MaxFunc(n.Layout().Claims[g], lot.Claim.Compare).Epoch
 				claim := lot.GateClaim{Gate: g, Claim: lot.Claim{Host: n.Self, Epoch: epoch + 1, Reason: gates.ReasonMoved + "larry"}}
 				if _, err := n.Record(t.Context(), lot.Request{Claims: []lot.GateClaim{claim}}); err != nil {
 					t.Fatal(err)
@@ -226,11 +226,11 @@ func TestMergeWaitsForLog(t *testing.T) {
 			if err != nil || len(ms) == 0 {
 				t.Fatalf("the answer has %d changes, %v", len(ms), err)
 			}
-			if err := to.Merge(ms, replica.Delivery{Way: event.Answer}); err != nil || !to.Replica.WaitUntil(t.Context(), func(d *crdt.Document) bool { return d.Has(ms[0].Dot) }) {
+			if err := to.Merge(ms, replica.Delivery{Via: event.Answer}); err != nil || !to.Replica.WaitUntil(t.Context(), func(d *crdt.Document) bool { return d.Has(ms[0].Dot) }) {
 				t.Errorf("the changes do not come: %v", err)
 			}
 			ms[0].Dot.Seq += 1000
-			if err := to.Merge(ms, replica.Delivery{Way: event.Answer}); !errors.Is(err, lot.Unknown) {
+			if err := to.Merge(ms, replica.Delivery{Via: event.Answer}); !errors.Is(err, lot.Unknown) {
 				t.Errorf("changes that do not exist: %v", err)
 			}
 			reads := to.reads.Load()

@@ -87,7 +87,7 @@ func (m stateMachine) Restore(snapshot []byte) error {
 	}
 	// The snapshot is a superset of the replica, so merging it amounts to replacing the state. MergeState can't fail,
 	// because it doesn't validate states from the log.
-	_ = m.replica.MergeState(stager.State(), replica.Delivery{Way: event.Log})
+	_ = m.replica.MergeState(stager.State(), replica.Delivery{Via: event.Log})
 	m.replica.Update(func(d *crdt.Document) []crdt.Mutation {
 		d.SetClock(crdt.Stamp(s.GetClock()))
 		return nil

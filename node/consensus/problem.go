@@ -126,7 +126,7 @@ func (l *Ledger) countVoters(s raft.Status) voterStatus {
 // explainLostQuorum returns advice for the user if the group is leaderless and too many voters have lost their logs to
 // form a quorum. Otherwise it returns "".
 func (l *Ledger) explainLostQuorum(s raft.Status) string {
-	hasGroup := s.IsFounded && !s.IsSuperseded && len(s.Voters) >= 2
+	hasGroup := s.IsBootstrapped && !s.IsSuperseded && len(s.Voters) >= 2
 	if !hasGroup || s.Leader != 0 {
 		return ""
 	}

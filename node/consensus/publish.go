@@ -15,7 +15,7 @@ func (l *Ledger) publishStatus(before, now raft.Status) {
 		l.leaderChanged.Send()
 		l.QuorumChanged()
 	}
-	if before.IsFounded && before.Self.ID != now.Self.ID {
+	if before.IsBootstrapped && before.Self.ID != now.Self.ID {
 		l.Bus.Notice("two lots had opened, because some nodes found each other late or have another --data; "+
 			"nobody had changed anything in this one, so %s joins the other", l.Self.Node)
 	}

@@ -64,7 +64,7 @@ func (l *Ledger) isJoining(s raft.Status) bool {
 	switch {
 	case s.HasJoined, s.IsSuperseded, len(l.View.Live()) < 2:
 		return false
-	case s.IsFounded:
+	case s.IsBootstrapped:
 		vs := l.countVoters(s)
 		if l.isVoteReserved(s, vs) {
 			return false
@@ -96,9 +96,9 @@ func (l *Ledger) Awaited() string {
 		return ""
 	case s.IsSuperseded:
 		return l.explainProblem(raft.ErrTwoLogs)
-	case len(l.View.Silent()) > 0 && !s.IsFounded:
+	case len(l.View.Silent()) > 0 && !s.IsBootstrapped:
 		return l.explainNoGroup()
-	case len(l.View.Live()) < 2 && !s.IsFounded:
+	case len(l.View.Live()) < 2 && !s.IsBootstrapped:
 		return "waiting for a second node, because one alone cannot keep the lot"
 	case s.Leader == 0:
 		return "waiting for the leader of the lot"
@@ -119,7 +119,7 @@ func (l *Ledger) reportLeader(ctx context.Context) {
 		s := l.loop.Status()
 		var settled <-chan time.Time
 		switch {
-		case !s.IsFounded || s.Leader == reported:
+		case !s.IsBootstrapped || s.Leader == reported:
 		case s.Leader != 0:
 			event.On[news.LeaderChanged](l.Bus).Emit(news.LeaderChanged{Leader: l.transport.memberName(s.Leader), Term: s.Term})
 			reported = s.Leader
@@ -150,7 +150,7 @@ func (l *Ledger) checkQuorum() error {
 	switch s := l.loop.Status(); {
 	case s.IsSuperseded:
 		return raft.ErrTwoLogs
-	case !s.IsFounded || len(s.Voters) < 2:
+	case !s.IsBootstrapped || len(s.Voters) < 2:
 		return raft.ErrTooFew
 	case s.Leader == 0:
 		return raft.ErrNoLeader

@@ -15,7 +15,7 @@ func (n *Node) initGates() {
 		Self:      n.Self,
 		Ledger:    n.Ledger,
 		Members:   n.gateMembers,
-		Changed:   n.Bus.SiteChanged.Next,
+		Changed:   n.Bus.LayoutChanged.Next,
 		Joined:    n.hasJoined,
 		HasQuorum: n.Ledger.HasQuorum,
 		Peers:     &gaterpc.Client{Links: n.Links, Replica: n.Replica, Ledger: n.Ledger, Refusals: n.Replicator, Log: n.cfg.Log},

@@ -61,7 +61,7 @@ func TestChangesWakeWaiters(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
 	check := func(name string, emit func(), wantSite bool) {
 		for range 2 { // each signal must fire again for a second event
-			changed, site := bus.Changed.Next(), bus.SiteChanged.Next()
+			changed, site := bus.Changed.Next(), bus.LayoutChanged.Next()
 			emit()
 			for i, c := range []struct {
 				woken <-chan struct{}
@@ -85,6 +85,6 @@ func TestChangesWakeWaiters(t *testing.T) {
 		changes := []lot.Change{{Kind: lot.Counted}, {Kind: kind}}
 		check(fmt.Sprint("change ", kind), func() { bus.Applied.Emit(event.Applied{Changes: changes}) }, wantSite)
 	}
-	check("state", func() { bus.Applied.Emit(event.Applied{Whole: true}) }, true)
+	check("state", func() { bus.Applied.Emit(event.Applied{IsFullState: true}) }, true)
 	check("member", func() { bus.Member.Emit(event.MemberChanged{}) }, true)
 }

@@ -154,7 +154,7 @@ func (c *Client) merge(node string, delta []byte) ([]crdt.Mutation, error) {
 	if err != nil {
 		c.Refusals.Refuse("answer", "a gate's node", err)
 	}
-	if mergeErr := c.Ledger.Merge(ms, replica.Delivery{Way: event.Answer, From: node, Bytes: len(delta)}); mergeErr != nil {
+	if mergeErr := c.Ledger.Merge(ms, replica.Delivery{Via: event.Answer, From: node, Bytes: len(delta)}); mergeErr != nil {
 		return nil, mergeErr
 	}
 	return ms, err

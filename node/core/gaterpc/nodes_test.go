@@ -74,7 +74,7 @@ func (n *gateNode) PullFrom(_ context.Context, node string) error {
 	}
 	var ms []crdt.Mutation
 	n.others[node].ledger.View(func(d *crdt.Document) { ms, _ = d.Since(n.ledger.Version()) })
-	return n.ledger.Merge(ms, replica.Delivery{Way: event.Pull, From: node})
+	return n.ledger.Merge(ms, replica.Delivery{Via: event.Pull, From: node})
 }
 
 func (n *gateNode) Merge(ms []crdt.Mutation, d replica.Delivery) error {
@@ -150,7 +150,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 				t.Fatal(err)
 			}
 			bus.Sent.Attach(func(e event.Sent) {
-				if e.Way != event.Answer || e.Deltas != 1 || e.Bytes == 0 {
+				if e.Via != event.Answer || e.Deltas != 1 || e.Bytes == 0 {
 					t.Errorf("%s announces %+v for an answer", n.name, e)
 				}
 				n.sent = append(n.sent, e.Changes)
@@ -163,7 +163,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 			defer links.Close()
 			n.client = &Client{Links: links, Replica: n.ledger, Ledger: n, Log: log, Refusals: n}
 			n.gates = gates.NewController(gates.Config{
-				Self: self, Ledger: n.ledger, Changed: bus.SiteChanged.Next, Log: log, Peers: n.client,
+				Self: self, Ledger: n.ledger, Changed: bus.LayoutChanged.Next, Log: log, Peers: n.client,
 				Members: func() (all []gates.Member) {
 					for _, m := range members {
 						all = append(all, gates.Member{Host: lot.Host{Node: m.Name, Incarnation: m.Incarnation}, Alive: true})
@@ -316,7 +316,7 @@ func TestGatesMoveBetweenOtherNodes(t *testing.T) {
 					if err := harry.client.HandOver(t.Context(), from.name, g, to.name, reason); err != nil {
 						t.Fatalf("gate %d to %s: %v", g, to.name, err)
 					}
-					claim := slices.MaxFunc(harry.ledger.Site().Claims[g], lot.Claim.Compare)
+					claim := slices.MaxFunc(harry.ledger.Layout().Claims[g], lot.Claim.Compare)
 					if want := (lot.Claim{Host: to.gates.Self, Epoch: epoch, Reason: reason}); claim != want || !to.gates.Runs(g) || from.gates.Runs(g) {
 						t.Errorf("harry knows the claim %+v, want %+v; %s runs it: %v, %s runs it: %v", claim, want, to.name, to.gates.Runs(g), from.name, from.gates.Runs(g))
 					}
@@ -374,7 +374,7 @@ func TestNodeRefusesToTakeGate(t *testing.T) {
 				if _, err := way[0].gates.HandOver(t.Context(), 1, way[1].name, strings.Repeat("r", 100)); err != nil {
 					t.Errorf("round %d: the gate does not move to %s: %v", round, way[1].name, err)
 				}
-				if claim := slices.MaxFunc(way[0].ledger.Site().Claims[1], lot.Claim.Compare); claim.Reason != strings.Repeat("r", 80) {
+				if claim := slices.MaxFunc(way[0].ledger.Layout().Claims[1], lot.Claim.Compare); claim.Reason != strings.Repeat("r", 80) {
 					t.Errorf("the reason is %q, want 80 letters", claim.Reason)
 				}
 			}

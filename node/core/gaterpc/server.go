@@ -48,7 +48,7 @@ func (s Server) Pass(ctx context.Context, req *wire.PassRequest) (*wire.PassRepl
 	}
 	s.catchUp(ctx, caller, theirs)
 	s.Ledger.Pace(ctx)
-	receipt, err := s.Gates.Keeper.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.GetOut(), For: caller})
+	receipt, err := s.Gates.Supervisor.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.GetOut(), For: caller})
 	s.emitSent(receipt)
 	return &wire.PassReply{Result: encodeResult(g, err), Delta: receipt.Delta}, nil
 }
@@ -71,7 +71,7 @@ func (s Server) catchUp(ctx context.Context, caller string, theirs crdt.Version)
 // emitSent reports a reply's delta, if any, on the event bus.
 func (s Server) emitSent(r lot.Receipt) {
 	if len(r.Delta) > 0 {
-		s.Bus.Sent.Emit(event.Sent{Way: event.Answer, Deltas: 1, Changes: int(r.Last - r.First + 1), Bytes: len(r.Delta)})
+		s.Bus.Sent.Emit(event.Sent{Via: event.Answer, Deltas: 1, Changes: int(r.Last - r.First + 1), Bytes: len(r.Delta)})
 	}
 }
 
@@ -119,7 +119,7 @@ func (s Server) Order(ctx context.Context, req *wire.OrderRequest) (*wire.OrderR
 	var err error
 	switch o := req.GetOrder().(type) {
 	case *wire.OrderRequest_Crash:
-		err = s.Gates.Keeper.Crash(ctx, g)
+		err = s.Gates.Supervisor.Crash(ctx, g)
 	case *wire.OrderRequest_MoveTo:
 		claim, err = s.Gates.HandOver(ctx, g, o.MoveTo, peer.Clip(req.GetReason()))
 	default:

@@ -178,10 +178,10 @@ func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.He
 // hasUnlistedClaimant reports whether an open gate is claimed by a node missing from the membership view. During a
 // cluster merge, claims can outrun membership gossip, making such a gate look orphaned.
 func (j *Joiner) hasUnlistedClaimant() bool {
-	site := j.Replica.Site()
-	for g, claims := range site.Claims {
+	layout := j.Replica.Layout()
+	for g, claims := range layout.Claims {
 		for _, c := range claims {
-			if _, isListed := j.View.Find(c.Host.Node); !isListed && int(g) <= site.Gates {
+			if _, isListed := j.View.Find(c.Host.Node); !isListed && int(g) <= layout.Gates {
 				return true
 			}
 		}

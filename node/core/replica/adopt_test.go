@@ -44,18 +44,18 @@ func TestNodeAdoptsCluster(t *testing.T) {
 		record(larry, lot.Request{Settings: []lot.Setting{{Name: "spaces", Value: 8}}}) // not Initial, so it counts as the user's
 		var theirs []crdt.Mutation
 		gary.View(func(d *crdt.Document) { theirs, _ = d.Since(crdt.Version{}) })
-		if err := larry.Merge(theirs, Delivery{Way: event.Pull}); err != nil {
+		if err := larry.Merge(theirs, Delivery{Via: event.Pull}); err != nil {
 			t.Fatal(err)
 		}
 		for round := range 2 {
 			if changed := larry.AdoptCluster(); changed != (round == 0) {
 				t.Errorf("clock ahead by %v, call %d: AdoptCluster reports %v", ahead, round, changed)
 			}
-			s := larry.Site()
+			s := larry.Layout()
 			one := func(h lot.Host, epoch uint64) []lot.Claim {
 				return []lot.Claim{{Host: h, Epoch: epoch, Reason: "test"}}
 			}
-			want := lot.Site{Gates: 12, Spaces: 8, Claims: map[lot.GateID][]lot.Claim{
+			want := lot.Layout{Gates: 12, Spaces: 8, Claims: map[lot.GateID][]lot.Claim{
 				1: one(gary.self, 1), 2: one(gary.self, 1), 10: one(other, 5), 12: one(other, 5), 256: one(self, 1),
 			}}
 			if !reflect.DeepEqual(s, want) {
@@ -93,7 +93,7 @@ func TestOldClaimsAreIgnored(t *testing.T) {
 			t.Errorf("request %d has made %d changes, want %d; %+v, %v", i, l.OwnChanges()-before, c.changes, receipt, err)
 		}
 	}
-	if s := l.Site(); s.Spaces != 7 || s.Claims[12][0].Host.Node != "moe" {
+	if s := l.Layout(); s.Spaces != 7 || s.Claims[12][0].Host.Node != "moe" {
 		t.Errorf("the settings and claims are %+v", s)
 	}
 }

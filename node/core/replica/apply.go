@@ -13,9 +13,9 @@ import (
 // process's clock. Every replica applies the same requests in the same order and derives identical mutations, so
 // nothing is pushed.
 func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Receipt, err error) {
-	e := event.Applied{Way: event.Log, From: by.Node}
+	e := event.Applied{Via: event.Log, From: by.Node}
 	if by == s.self {
-		e = event.Applied{Way: s.wayOf(r)}
+		e = event.Applied{Via: s.wayOf(r)}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,7 +30,7 @@ func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Rec
 	}
 	ms := s.makeChanges(r, at)
 	s.announceAll(ms, e)
-	return s.receipt(r, ms, e.Way), nil
+	return s.receipt(r, ms, e.Via), nil
 }
 
 // checkLogged enforces the two rules that require consensus. First, a claim's epoch is a fencing token: once another
@@ -50,5 +50,5 @@ func (s *Store) Rebuild(fill func(*crdt.Document)) {
 	defer s.mu.Unlock()
 	s.doc = crdt.New(s.id, s.logSize)
 	fill(s.doc)
-	s.announceStep(event.Applied{Way: event.State, Whole: true, Emptied: true, Seen: s.seenDots})
+	s.announceStep(event.Applied{Via: event.State, IsFullState: true, Emptied: true, Seen: s.seenDots})
 }

@@ -24,7 +24,7 @@ func BenchmarkMerge(b *testing.B) {
 		bus := event.NewBus(gary)
 		bus.SetReady()
 		l := New(gary, crdt.DefaultLog, time.Now, bus)
-		if err := l.Merge(ms, Delivery{Way: event.Pull}); err != nil {
+		if err := l.Merge(ms, Delivery{Via: event.Pull}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -16,7 +16,7 @@ const maxStep = 1024
 
 // A Delivery describes how mutations reached this node. It is passed on in the events that merging emits.
 type Delivery struct {
-	Way   event.Way
+	Via   event.Mechanism
 	From  string    // the sender or, for gossip, the author
 	Asked time.Time // when the pull started; zero if the mutations weren't pulled
 	Bytes int       // encoded size
@@ -28,7 +28,7 @@ func (s *Store) Merge(ms []crdt.Mutation, d Delivery) (forged error) {
 	if len(ms) == 0 {
 		return nil
 	}
-	merged := event.Merged{Way: d.Way, From: d.From, Bytes: d.Bytes, Changes: ms}
+	merged := event.Merged{Via: d.Via, From: d.From, Bytes: d.Bytes, Changes: ms}
 	for part := range slices.Chunk(ms, maxStep) {
 		if err := s.merge(part, d, &merged); err != nil {
 			forged = err
@@ -56,7 +56,7 @@ func (s *Store) merge(ms []crdt.Mutation, d Delivery, merged *event.Merged) (for
 		s.addChange(&ms[i], outcome)
 	}
 	if len(s.changes) > 0 {
-		s.announceStep(event.Applied{Way: d.Way, From: d.From, Asked: d.Asked, Mutations: ms})
+		s.announceStep(event.Applied{Via: d.Via, From: d.From, Asked: d.Asked, Mutations: ms})
 	}
 	return forged
 }
@@ -66,8 +66,8 @@ func (s *Store) merge(ms []crdt.Mutation, d Delivery, merged *event.Merged) (for
 func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	merged := event.Merged{Way: event.State, Bytes: d.Bytes}
-	if d.Way != event.Log { // a Raft snapshot can hold our own changes before we apply them, which would look forged
+	merged := event.Merged{Via: event.State, Bytes: d.Bytes}
+	if d.Via != event.Log { // a Raft snapshot can hold our own changes before we apply them, which would look forged
 		forged = s.doc.CheckState(state)
 		if forged != nil {
 			merged.Forged = 1
@@ -82,13 +82,13 @@ func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	}
 	if s.doc.Digest() != before { // m.Changed misses new mutations that were already superseded
 		s.announceStep(event.Applied{
-			Way:     event.State,
-			From:    d.From,
-			Asked:   d.Asked,
-			Whole:   true,
-			Added:   m.Added,
-			Removed: m.Removed,
-			Seen:    s.seenDots,
+			Via:         event.State,
+			From:        d.From,
+			Asked:       d.Asked,
+			IsFullState: true,
+			Added:       m.Added,
+			Removed:     m.Removed,
+			Seen:        s.seenDots,
 		})
 	}
 	s.bus.Merged.Emit(merged)

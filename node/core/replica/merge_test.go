@@ -27,7 +27,7 @@ func TestMergeStateWithoutVehicles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(applied) != 1 || applied[0].Digest != gary.Digest() || !applied[0].Whole {
+	if len(applied) != 1 || applied[0].Digest != gary.Digest() || !applied[0].IsFullState {
 		t.Errorf("the ledger announced %+v, want one step with gary's digest", applied)
 	}
 	select {

@@ -51,7 +51,7 @@ func (s *Store) Covers(theirs crdt.Version) (all bool) {
 
 // occupancy is Spaces for callers that already hold s.mu.
 func (s *Store) occupancy() lot.Spaces {
-	return lot.Spaces{Total: s.Site().Spaces, Taken: s.doc.Taken()}
+	return lot.Spaces{Total: s.Layout().Spaces, Taken: s.doc.Taken()}
 }
 
 // Spaces returns the lot's capacity and occupancy.
@@ -61,7 +61,7 @@ func (s *Store) Spaces() (spaces lot.Spaces) {
 }
 
 // Gates returns the lot's number of gates, or 0 if it has no settings yet.
-func (s *Store) Gates() int { return s.Site().Gates }
+func (s *Store) Gates() int { return s.Layout().Gates }
 
 // A Reading is a snapshot of the lot. It remains valid as the replica changes.
 type Reading struct {

@@ -113,7 +113,7 @@ func (s *Store) makeChanges(r lot.Request, now time.Time) []crdt.Mutation {
 }
 
 // wayOf distinguishes requests from this node's user (Own) from those made on behalf of another node (Served).
-func (s *Store) wayOf(r lot.Request) event.Way {
+func (s *Store) wayOf(r lot.Request) event.Mechanism {
 	if r.For != "" && r.For != s.self.Node {
 		return event.Served
 	}
@@ -122,11 +122,11 @@ func (s *Store) wayOf(r lot.Request) event.Way {
 
 // receipt builds the receipt for r. It includes the encoded mutations only if r came from another node or through a
 // local gate. The caller must hold s.mu.
-func (s *Store) receipt(r lot.Request, ms []crdt.Mutation, way event.Way) lot.Receipt {
+func (s *Store) receipt(r lot.Request, ms []crdt.Mutation, via event.Mechanism) lot.Receipt {
 	receipt := Receipt(ms)
 	receipt.Spaces = s.occupancy()
-	ownPassage := way == event.Own && r.Gate != 0
-	if way == event.Served || ownPassage {
+	ownPassage := via == event.Own && r.Gate != 0
+	if via == event.Served || ownPassage {
 		receipt.Delta = crdt.Encode(ms)
 	}
 	return receipt

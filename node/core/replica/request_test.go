@@ -139,7 +139,7 @@ func TestRequestsEqualModel(t *testing.T) {
 		if got := slices.Sorted(l.doc.Plates()); !slices.Equal(got, slices.Sorted(maps.Keys(m.in))) {
 			t.Errorf("seed %d: the lot has %v, want %v", seed, got, m.in)
 		}
-		if s := l.Site(); s.Gates != m.gates || s.Spaces != m.spaces {
+		if s := l.Layout(); s.Gates != m.gates || s.Spaces != m.spaces {
 			t.Errorf("seed %d: the settings are %+v, want %d gates and %d spaces", seed, s, m.gates, m.spaces)
 		}
 	}
@@ -170,15 +170,15 @@ func TestRequestsAreAnnounced(t *testing.T) {
 					t.Fatal(err)
 				}
 				isServed := c.user == "gary"
-				way := event.Own
+				via := event.Own
 				if isServed {
-					way = event.Served
+					via = event.Served
 				}
 				taken, kind := 1, lot.Entered
 				if out {
 					taken, kind = 0, lot.Exited
 				}
-				if len(steps) != 1 || steps[0].Way != way || steps[0].Spaces != (lot.Spaces{Total: 1, Taken: taken}) || steps[0].Changes[0].Kind != kind {
+				if len(steps) != 1 || steps[0].Via != via || steps[0].Spaces != (lot.Spaces{Total: 1, Taken: taken}) || steps[0].Changes[0].Kind != kind {
 					t.Errorf("round %d, %+v: the steps are %+v", round, r, steps)
 				}
 				if len(refusals) > 0 {
@@ -317,7 +317,7 @@ func TestCallersWaitForChanges(t *testing.T) {
 				if len(done) > 0 {
 					t.Errorf("a caller goes on after %d of %d changes", i, len(ms))
 				}
-				if err := gary.Merge(ms[i:i+1], Delivery{Way: event.Gossip}); err != nil {
+				if err := gary.Merge(ms[i:i+1], Delivery{Via: event.Gossip}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -354,7 +354,7 @@ func TestReplicaBeginsAgain(t *testing.T) {
 	for round := range 3 {
 		apply(round, lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(fmt.Sprint("P", round)), Gate: 12}}}, larry)
 		gary.Rebuild(func(*crdt.Document) {})
-		if s := gary.Site(); emptied != 2*round+1 || s.Gates != 0 || s.Spaces != 0 || gary.Spaces() != (lot.Spaces{}) {
+		if s := gary.Layout(); emptied != 2*round+1 || s.Gates != 0 || s.Spaces != 0 || gary.Spaces() != (lot.Spaces{}) {
 			t.Errorf("after %d resets, gary has %+v and %+v, and has announced %d", 2*round+1, s, gary.Spaces(), emptied)
 		}
 		gary.Rebuild(func(d *crdt.Document) {
@@ -362,7 +362,7 @@ func TestReplicaBeginsAgain(t *testing.T) {
 			d.SetClock(larry.doc.Clock())
 		})
 		apply(round, lot.Request{Movements: []lot.Movement{{Plate: lot.Plate(fmt.Sprint("Q", round)), Gate: 12}}}, larry, gary)
-		if larry.Digest() != gary.Digest() || gary.Spaces() != (lot.Spaces{Total: 50, Taken: 2*round + 2}) || gary.Site().Gates != 12 {
+		if larry.Digest() != gary.Digest() || gary.Spaces() != (lot.Spaces{Total: 50, Taken: 2*round + 2}) || gary.Layout().Gates != 12 {
 			t.Errorf("round %d: gary has %+v, larry has %+v", round, gary.Spaces(), larry.Spaces())
 		}
 		if ours, theirs := gary.doc.Clock(), larry.doc.Clock(); ours != theirs {

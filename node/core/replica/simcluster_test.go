@@ -77,7 +77,7 @@ func (w *simWorld) applyPlan(r *simReplica) (changed bool) {
 	}
 	w.checkPlacementOrder(r)
 	plan := gates.Decide(gates.Situation{
-		Self: r.self, Site: readSite(r.doc), Members: r.view, Running: func(g lot.GateID) bool { return r.runs[g] }, Moving: func(lot.GateID) bool { return false },
+		Self: r.self, Layout: readLayout(r.doc), Members: r.view, Running: func(g lot.GateID) bool { return r.runs[g] }, Moving: func(lot.GateID) bool { return false },
 	})
 	for _, c := range plan.Claims {
 		w.addClaim(r, setClaim(r.doc, r.now(), c.Gate, c.Claim))
@@ -136,7 +136,7 @@ func gatesOf(d *crdt.Document) int { return setting(d, keyGates) }
 // checkPlacementOrder checks that gates.Place doesn't depend on the order of the hosts.
 func (w *simWorld) checkPlacementOrder(r *simReplica) {
 	total, alive := gatesOf(r.doc), gates.Live(r.view)
-	held := gates.Holders(readSite(r.doc), alive)
+	held := gates.Owners(readLayout(r.doc), alive)
 	place := gates.Place(total, alive, held)
 	slices.Reverse(alive)
 	again := gates.Place(total, alive, held)

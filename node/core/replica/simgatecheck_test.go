@@ -71,7 +71,7 @@ func (w *simWorld) checkGates(up []*simReplica) {
 			if c, ok := w.winner(r, g); !ok || c.Host != owner {
 				w.fail("gate %d runs on %v, but on %v the winning claim is %+v, %v", g, owner, r.self, c, ok)
 			}
-			if h := gates.Holders(readSite(r.doc), gates.Live(r.view))[g]; h != owner {
+			if h := gates.Owners(readLayout(r.doc), gates.Live(r.view))[g]; h != owner {
 				w.fail("gate %d runs on %v, but %v lists %v as its holder", g, owner, r.self, h)
 			}
 		}
@@ -95,7 +95,7 @@ func (w *simWorld) checkGates(up []*simReplica) {
 // checkPlacement returns where r would place the gates if only the given hosts were up. It checks that each gate
 // without an owner goes to a host with the fewest gates, and that Spread would balance the hosts to within one gate.
 func (w *simWorld) checkPlacement(r *simReplica, total int, alive []gates.Host) map[lot.GateID]gates.Host {
-	held := gates.Holders(readSite(r.doc), gates.Live(r.view))
+	held := gates.Owners(readLayout(r.doc), gates.Live(r.view))
 	place := gates.Place(total, alive, held)
 	if len(alive) == 0 {
 		return place

@@ -43,10 +43,10 @@ type Store struct {
 	displaced map[lot.GateID]lot.Claim // see RestoreClaims
 
 	// These fields mirror parts of doc for readers that must not wait for mu. They are updated before mu is released.
-	site       atomic.Pointer[lot.Site] // settings and gate claims
-	ownChanges atomic.Uint64            // see OwnChanges
-	stamp      atomic.Uint64            // highest timestamp seen; never decreases, even across Rebuild
-	changed    wait.Signal              // signalled with every Applied event
+	layout     atomic.Pointer[lot.Layout] // settings and gate claims
+	ownChanges atomic.Uint64              // see OwnChanges
+	stamp      atomic.Uint64              // highest timestamp seen; never decreases, even across Rebuild
+	changed    wait.Signal                // signalled with every Applied event
 }
 
 // New returns an empty replica. It logs up to logSize recent mutations, so that peers that are only slightly behind can
@@ -55,7 +55,7 @@ func New(self lot.Host, logSize int, now func() time.Time, bus *event.Bus) *Stor
 	s := &Store{self: self, id: crdt.ReplicaOf(self), logSize: logSize, now: now, bus: bus}
 	s.doc = crdt.New(s.id, logSize)
 	s.displaced = make(map[lot.GateID]lot.Claim)
-	s.site.Store(&lot.Site{})
+	s.layout.Store(&lot.Layout{})
 	return s
 }
 

@@ -59,14 +59,14 @@ func (l *eventLog) listen(node string, bus *event.Bus) {
 		return "no bytes"
 	}
 	bus.Sent.Attach(func(e event.Sent) {
-		l.add("%s sent %d by %v, %d changes, %s", node, e.Deltas, e.Way, e.Changes, sized(e.Bytes))
+		l.add("%s sent %d by %v, %d changes, %s", node, e.Deltas, e.Via, e.Changes, sized(e.Bytes))
 	})
 	bus.Merged.Attach(func(e event.Merged) {
-		l.add("%s merged by %v: %d new, %d known, %d forged, %s", node, e.Way, e.New, e.Known, e.Forged, sized(e.Bytes))
+		l.add("%s merged by %v: %d new, %d known, %d forged, %s", node, e.Via, e.New, e.Known, e.Forged, sized(e.Bytes))
 	})
 	bus.Pulled.Attach(func(e event.Pulled) { l.add("%s pulled: %v", node, e.Outcome) })
 	bus.Rejected.Attach(func(e event.Rejected) { l.add("%s rejected: %v", node, e.Why) })
-	bus.Applied.Attach(func(e event.Applied) { l.add("%s applied %d by %v", node, len(e.Changes), e.Way) })
+	bus.Applied.Attach(func(e event.Applied) { l.add("%s applied %d by %v", node, len(e.Changes), e.Via) })
 }
 
 // A replicator must report each delta that it merges, whether it arrives by gossip, push or pull, and each push that it

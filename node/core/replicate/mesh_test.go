@@ -167,7 +167,7 @@ func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.
 			n := &meshNode{mesh: m, name: fmt.Sprint("node-", i), events: make(chan []byte, 4096), clients: make(map[string]wireconnect.PeerClient)}
 			bus := new(event.Bus)
 			bus.Pulled.Attach(func(e event.Pulled) {
-				if e.Outcome == event.News || e.Outcome == event.Whole {
+				if e.Outcome == event.News || e.Outcome == event.FullState {
 					n.news.Add(1)
 				}
 			})

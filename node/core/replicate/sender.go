@@ -243,7 +243,7 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 	r.senders.recordProgress(name, b.lastOwnSeq)
 	r.recordAck(to.host, b)
 	if b.size > 0 && !b.pull {
-		r.bus.Sent.Emit(event.Sent{Way: event.Fanout, Deltas: 1, Changes: b.size, Bytes: len(req.GetDelta())})
+		r.bus.Sent.Emit(event.Sent{Via: event.Fanout, Deltas: 1, Changes: b.size, Bytes: len(req.GetDelta())})
 	}
 	return nil
 }
@@ -262,7 +262,7 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 	if !crdt.Joinable(decodeErr) {
 		return r.refuse("push", from, decodeErr)
 	}
-	if err := r.store.Merge(ms, replica.Delivery{Way: event.Fanout, From: from, Bytes: len(req.GetDelta())}); err != nil {
+	if err := r.store.Merge(ms, replica.Delivery{Via: event.Fanout, From: from, Bytes: len(req.GetDelta())}); err != nil {
 		return r.refuse("push", from, err)
 	}
 	if decodeErr != nil {

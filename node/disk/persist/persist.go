@@ -125,7 +125,7 @@ func IsUnused(records []disk.Record) bool {
 // journal before it is acknowledged or pushed to peers.
 func (l *Ledger) Start() {
 	l.bus.Applied.Attach(func(e event.Applied) {
-		if e.Whole {
+		if e.IsFullState {
 			l.hasUnsavedState.Store(true)
 		} else {
 			_ = l.journal.Append(disk.Record{Kind: kindDelta, Data: crdt.Encode(e.Mutations)}) // Record reports the error

@@ -139,17 +139,17 @@ func (f *Feed) publishApplied(a event.Applied) {
 		events = append(events, Event{At: now, Kind: StateJoined, Count: a.Added, Gone: a.Removed})
 	}
 	for i := range a.Changes {
-		events = f.appendChange(events, &a.Changes[i], a.Way, now)
+		events = f.appendChange(events, &a.Changes[i], a.Via, now)
 	}
 	if a.Over > 0 {
-		events = append(events, Event{At: now, Kind: LotOver, Count: a.Over, Own: a.Way == event.Own})
+		events = append(events, Event{At: now, Kind: LotOver, Count: a.Over, Own: a.Via == event.Own})
 	}
 	f.scratch = events
 	f.followers.Emit(events)
 }
 
 // appendChange appends the event for c, unless it is of no interest to users. The caller must hold f.mu.
-func (f *Feed) appendChange(events []Event, c *lot.Change, way event.Way, at time.Time) []Event {
+func (f *Feed) appendChange(events []Event, c *lot.Change, via event.Mechanism, at time.Time) []Event {
 	e := Event{At: at, Node: c.Host.Node, Here: c.Host == f.bus.Self, Plate: c.Plate, Gate: c.Gate}
 	switch {
 	case c.Overtaken:
@@ -165,13 +165,13 @@ func (f *Feed) appendChange(events []Event, c *lot.Change, way event.Way, at tim
 	default:
 		return events
 	}
-	e.Own = f.isOwn(c.Plate, way)
+	e.Own = f.isOwn(c.Plate, via)
 	return append(events, e)
 }
 
 // isOwn reports whether this node's user caused a change to plate. The caller must hold f.mu.
-func (f *Feed) isOwn(plate lot.Plate, way event.Way) bool {
-	switch way {
+func (f *Feed) isOwn(plate lot.Plate, via event.Mechanism) bool {
+	switch via {
 	case event.Own, event.Answer:
 		return true
 	case event.Served:

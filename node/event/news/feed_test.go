@@ -15,12 +15,12 @@ import (
 // changes, and changes to the lot from before the node was ready.
 func TestFeedForPeople(t *testing.T) {
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 1}
-	applied := func(way event.Way, c lot.Change) func(*event.Bus) {
+	applied := func(via event.Mechanism, c lot.Change) func(*event.Bus) {
 		c.Host = gary
-		if way.IsLocal() {
+		if via.IsLocal() {
 			c.Host = larry
 		}
-		return func(b *event.Bus) { b.Applied.Emit(event.Applied{Way: way, Changes: []lot.Change{c}}) }
+		return func(b *event.Bus) { b.Applied.Emit(event.Applied{Via: via, Changes: []lot.Change{c}}) }
 	}
 	entry := lot.Change{Kind: lot.Entered, Plate: "A", Gate: 2}
 	for _, test := range []struct {
@@ -62,11 +62,11 @@ func TestFeedForPeople(t *testing.T) {
 		{"a setting of the first node", applied(event.Gossip, lot.Change{Kind: lot.SettingChanged, Setting: lot.Setting{Name: "gates", Value: 12, Initial: true}}),
 			news.Event{}},
 		{"a claim", applied(event.Gossip, lot.Change{Kind: lot.Claimed, Gate: 1}), news.Event{}},
-		{"a merge that adds vehicles", func(b *event.Bus) { b.Applied.Emit(event.Applied{Way: event.State, Whole: true, Added: 3}) },
+		{"a merge that adds vehicles", func(b *event.Bus) { b.Applied.Emit(event.Applied{Via: event.State, IsFullState: true, Added: 3}) },
 			news.Event{Kind: news.StateJoined, Count: 3}},
-		{"a merge that removes vehicles", func(b *event.Bus) { b.Applied.Emit(event.Applied{Way: event.State, Whole: true, Removed: 4}) },
+		{"a merge that removes vehicles", func(b *event.Bus) { b.Applied.Emit(event.Applied{Via: event.State, IsFullState: true, Removed: 4}) },
 			news.Event{Kind: news.StateJoined, Gone: 4}},
-		{"a merge without vehicles", func(b *event.Bus) { b.Applied.Emit(event.Applied{Way: event.State, Whole: true}) }, news.Event{}},
+		{"a merge without vehicles", func(b *event.Bus) { b.Applied.Emit(event.Applied{Via: event.State, IsFullState: true}) }, news.Event{}},
 		{"a notice", func(b *event.Bus) { b.Notice("%d gates", 12) }, news.Event{Kind: news.Notice, Reason: "12 gates"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -99,8 +99,8 @@ func TestFullLotIsReportedEachTime(t *testing.T) {
 	feed := news.NewFeed(bus)
 	others, all := feed.Follow(false), feed.Follow(true)
 	defer all.Stop()
-	for over, way := range []event.Way{event.Gossip, event.Answer, event.Own, event.Served} {
-		bus.Applied.Emit(event.Applied{Way: way, Changes: []lot.Change{{Kind: lot.Entered, Plate: "A"}}, Over: over + 1})
+	for over, via := range []event.Mechanism{event.Gossip, event.Answer, event.Own, event.Served} {
+		bus.Applied.Emit(event.Applied{Via: via, Changes: []lot.Change{{Kind: lot.Entered, Plate: "A"}}, Over: over + 1})
 	}
 	feed.Close()
 	kinds := func(events []news.Event) (all []news.Kind) {
@@ -131,7 +131,7 @@ func TestChangeArrivesBeforeAnswer(t *testing.T) {
 	defer all.Stop()
 	arrive := func(want bool) {
 		t.Helper()
-		bus.Applied.Emit(event.Applied{Way: event.Gossip, Changes: []lot.Change{{Kind: lot.Entered, Plate: "A"}, {Kind: lot.Entered, Plate: "B"}}})
+		bus.Applied.Emit(event.Applied{Via: event.Gossip, Changes: []lot.Change{{Kind: lot.Entered, Plate: "A"}, {Kind: lot.Entered, Plate: "B"}}})
 		if events, _ := all.Next(t.Context()); len(events) != 2 || events[0].Own != want || events[1].Own {
 			t.Errorf("the events are %+v, want that the first is own: %v", events, want)
 		}

@@ -17,9 +17,9 @@ func TestFollowerOfABurst(t *testing.T) {
 	defer all.Stop()
 	defer others.Stop()
 	for i := range maxForPrograms + 7 {
-		bus.Applied.Emit(event.Applied{Way: event.Own, Changes: []lot.Change{{Kind: lot.Entered, Plate: "A", Stamp: uint64(i)}}})
+		bus.Applied.Emit(event.Applied{Via: event.Own, Changes: []lot.Change{{Kind: lot.Entered, Plate: "A", Stamp: uint64(i)}}})
 	}
-	bus.Applied.Emit(event.Applied{Way: event.Gossip, Changes: []lot.Change{{Kind: lot.Exited, Plate: "B"}}})
+	bus.Applied.Emit(event.Applied{Via: event.Gossip, Changes: []lot.Change{{Kind: lot.Exited, Plate: "B"}}})
 	if events, missed := all.Next(t.Context()); len(events) != maxForPrograms || missed != 8 {
 		t.Errorf("the follower of all events got %d and missed %d, want %d and 8", len(events), missed, maxForPrograms)
 	}

@@ -16,11 +16,11 @@ const transferInterval = 15 * time.Millisecond
 //
 // It compares snapshots because every node must report a move, whereas only the new owner sees the gate start.
 // Ownership can also change without a new claim, when a full state arrives or a member comes back.
-func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, reported gates.Holdings) {
+func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, reported gates.Ownership) {
 	self := f.bus.Self
 	for {
-		changed := f.bus.SiteChanged.Next()
-		holdings := c.Holdings()
+		changed := f.bus.LayoutChanged.Next()
+		holdings := c.Ownership()
 		for _, t := range holdings.TransfersSince(reported, self) {
 			e := Event{Kind: GatesClosed, Gates: t.Gates, Reason: t.Reason}
 			if !t.Closed {

@@ -142,7 +142,7 @@ func (a *Auditor) recordChanges(e event.Applied) {
 		}
 		return
 	}
-	if e.Whole {
+	if e.IsFullState {
 		for host, span := range e.Seen {
 			a.History.Add(history.Record{Kind: history.Saw, Host: host, First: span.First, Last: span.Last})
 		}

@@ -64,7 +64,7 @@ func TestEventsAreRecorded(t *testing.T) {
 		seen := func(yield func(lot.Host, spans.Span) bool) {
 			_ = yield(gary, spans.Span{First: first, Last: first + 5}) && yield(lot.Host{Node: "moe"}, spans.Span{First: first, Last: first + 6})
 		}
-		bus.Applied.Emit(event.Applied{Whole: true, Seen: seen})
+		bus.Applied.Emit(event.Applied{IsFullState: true, Seen: seen})
 		record(history.Record{Kind: history.Saw, Host: gary, First: first, Last: first + 5})
 		record(history.Record{Kind: history.Saw, Host: lot.Host{Node: "moe"}, First: first, Last: first + 6})
 		apply(lot.Change{ChangeID: lot.ChangeID{Host: gary, Seq: first + 8}, Kind: lot.Entered})

@@ -44,9 +44,9 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 		state.Digest = digest[:]
 		state.Version = crdt.EncodeVersion(d.Version())
 		snapshot = d.Snapshot()
-		site := a.Ledger.Site() // under the lock, or the settings could be newer than the version
-		state.Spaces = uint32(site.Spaces)
-		state.Gates = uint32(site.Gates)
+		layout := a.Ledger.Layout() // under the lock, or the settings could be newer than the version
+		state.Spaces = uint32(layout.Spaces)
+		state.Gates = uint32(layout.Gates)
 	})
 	for _, g := range a.Running() {
 		state.Running = append(state.Running, uint32(g))

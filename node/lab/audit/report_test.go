@@ -172,7 +172,7 @@ func TestReportHasAllEntries(t *testing.T) {
 			return []crdt.Mutation{d.Enter(time.Now(), lot.Plate(fmt.Sprint("LARRY ", i)), 1)}
 		})
 		entry := gary.Enter(time.Now(), lot.Plate(fmt.Sprint("GARY ", i)), 1)
-		if err := a.Ledger.Merge([]crdt.Mutation{entry}, replica.Delivery{Way: event.Gossip}); err != nil {
+		if err := a.Ledger.Merge([]crdt.Mutation{entry}, replica.Delivery{Via: event.Gossip}); err != nil {
 			t.Fatal(err)
 		}
 		want[crdt.Dot{Replica: a.Ledger.Self(), Seq: uint64(i) + 1}] = lot.Plate(fmt.Sprint("LARRY ", i))

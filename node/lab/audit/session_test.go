@@ -207,7 +207,7 @@ func (n *node) runGate(g lot.GateID) {
 // epoch returns the highest epoch at which g has been claimed.
 func (s *session) epoch(g lot.GateID) (epoch uint64) {
 	for _, n := range s.nodes {
-		for _, c := range n.Ledger.Site().Claims[g] {
+		for _, c := range n.Ledger.Layout().Claims[g] {
 			epoch = max(epoch, c.Epoch)
 		}
 	}
@@ -252,7 +252,7 @@ func (s *session) exchange() {
 				var ms []crdt.Mutation
 				theirs := to.Ledger.Version()
 				from.Ledger.View(func(d *crdt.Document) { ms, _ = d.Since(theirs) })
-				if err := to.Ledger.Merge(ms, replica.Delivery{Way: event.Pull, From: from.Self.Node}); err != nil {
+				if err := to.Ledger.Merge(ms, replica.Delivery{Via: event.Pull, From: from.Self.Node}); err != nil {
 					s.t.Fatal(err)
 				}
 			}

@@ -166,7 +166,7 @@ func TestResumeAfterDeathOfPausingNode(t *testing.T) {
 		l.wantNoError(err)
 		l.wantNoError(nodes[2].SetClock(t.Context(), "harry", time.Hour, "clock harry 1h"), nodes[2].Kill(t.Context(), "larry"))
 		l.change(func() { nodes[0].status = member.Failed })
-		resumed, clocks, err := nodes[2].Mend(t.Context(), fault.Selection{All: true})
+		resumed, clocks, err := nodes[2].HealProcesses(t.Context(), fault.Selection{All: true})
 		l.wantNoError(err)
 		l.want("resumed and clocks", [][]string{resumed, clocks}, "[[gary] [harry]]")
 	})

@@ -32,7 +32,7 @@ func (c *Controller) Run(ctx context.Context) {
 	loops.Go(func() { c.watchPauses(ctx) })
 	for ctx.Err() == nil {
 		changed := c.changed.Next()
-		membersChanged := c.cfg.Bus.SiteChanged.Next()
+		membersChanged := c.cfg.Bus.LayoutChanged.Next()
 		c.reconcile(ctx)
 		select {
 		case <-ctx.Done():
@@ -51,7 +51,7 @@ func (c *Controller) reconcile(ctx context.Context) {
 	lastAntiEntropy := time.Now()
 	lastProbe := time.Now()
 	for ctx.Err() == nil {
-		membersChanged := c.cfg.Bus.SiteChanged.Next()
+		membersChanged := c.cfg.Bus.LayoutChanged.Next()
 		c.recordLeaves()
 		processes := c.processes()
 		c.mu.Lock()

@@ -96,7 +96,7 @@ func TestLimitsOfFaults(t *testing.T) {
 		}
 		heal := func(s fault.Selection) error {
 			_, _, _, err := larry.Heal(t.Context(), s)
-			_, _, failed := larry.Mend(t.Context(), s)
+			_, _, failed := larry.HealProcesses(t.Context(), s)
 			if (err == nil) != (failed == nil) {
 				t.Errorf("Heal returned %v, and Mend %v", err, failed)
 			}

@@ -31,7 +31,7 @@ type run struct {
 // An origin records who made a change and how it arrived.
 type origin struct {
 	host      lot.Host
-	way       event.Way
+	via       event.Mechanism
 	from      string // the sender
 	overtaken bool   // already superseded on arrival
 	isCopy    bool   // the run only counts direct pushes, even of changes that the replica already had
@@ -42,20 +42,20 @@ func (a *arrivals) addApplied(e event.Applied) {
 	defer a.mu.Unlock()
 	for i := range e.Changes {
 		c := &e.Changes[i]
-		a.add(origin{host: c.Host, way: e.Way, from: e.From, overtaken: c.Overtaken}, c.Seq)
+		a.add(origin{host: c.Host, via: e.Via, from: e.From, overtaken: c.Overtaken}, c.Seq)
 	}
 }
 
 // addPush records a direct push so that find can count copies. Package member does the counting for gossip.
 func (a *arrivals) addPush(e event.Merged) {
-	if e.Way != event.Fanout {
+	if e.Via != event.Fanout {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i := range e.Changes {
 		dot := e.Changes[i].Dot
-		a.add(origin{host: dot.Replica.Host(), way: e.Way, from: e.From, isCopy: true}, dot.Seq)
+		a.add(origin{host: dot.Replica.Host(), via: e.Via, from: e.From, isCopy: true}, dot.Seq)
 	}
 }
 

@@ -16,9 +16,9 @@ import (
 func TestArrivalsKeepLatest(t *testing.T) {
 	var a arrivals
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 2}}
-	apply := func(way event.Way, h lot.Host, seq uint64) {
+	apply := func(via event.Mechanism, h lot.Host, seq uint64) {
 		id := lot.ChangeID{Host: h, Seq: seq}
-		a.addApplied(event.Applied{Way: way, From: "moe", Changes: []lot.Change{{ChangeID: id, Overtaken: seq == 1}}})
+		a.addApplied(event.Applied{Via: via, From: "moe", Changes: []lot.Change{{ChangeID: id, Overtaken: seq == 1}}})
 	}
 	const count = 10 * maxRuns
 	for seq := uint64(1); seq <= count; seq++ {
@@ -31,7 +31,7 @@ func TestArrivalsKeepLatest(t *testing.T) {
 	}
 	for _, h := range hosts {
 		for _, seq := range []uint64{1, 2, count} {
-			want := origin{host: h, way: event.Gossip, from: "moe", overtaken: seq == 1}
+			want := origin{host: h, via: event.Gossip, from: "moe", overtaken: seq == 1}
 			if found, copies, hasWrapped := a.find(lot.ChangeID{Host: h, Seq: seq}); found != want || copies > 0 || hasWrapped {
 				t.Errorf("%v, change %d: %+v, %d copies, full %v", h, seq, found, copies, hasWrapped)
 			}
@@ -40,10 +40,10 @@ func TestArrivalsKeepLatest(t *testing.T) {
 	for seq := uint64(1); seq <= maxRuns; seq++ { // gaps make each change a separate run
 		apply(event.Pull, lot.Host{Node: "joe"}, 2*seq)
 	}
-	if found, _, hasWrapped := a.find(lot.ChangeID{Host: hosts[0], Seq: 2}); found.way != "" || !hasWrapped {
+	if found, _, hasWrapped := a.find(lot.ChangeID{Host: hosts[0], Seq: 2}); found.via != "" || !hasWrapped {
 		t.Errorf("an overwritten change: %+v, full %v", found, hasWrapped)
 	}
-	if found, _, _ := a.find(lot.ChangeID{Host: lot.Host{Node: "joe"}, Seq: 2 * maxRuns}); found.way != event.Pull {
+	if found, _, _ := a.find(lot.ChangeID{Host: lot.Host{Node: "joe"}, Seq: 2 * maxRuns}); found.via != event.Pull {
 		t.Errorf("the latest change: %+v", found)
 	}
 }
@@ -54,8 +54,8 @@ func TestRoutes(t *testing.T) {
 	i := newTestInspector(moe, bus)
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	enter := func() []crdt.Mutation { return []crdt.Mutation{larry.Enter(time.Now(), "A", 1)} }
-	receive := func(way event.Way, from string, ms []crdt.Mutation) {
-		if err := moe.Merge(ms, replica.Delivery{Way: way, From: from}); err != nil {
+	receive := func(via event.Mechanism, from string, ms []crdt.Mutation) {
+		if err := moe.Merge(ms, replica.Delivery{Via: via, From: from}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -66,20 +66,20 @@ func TestRoutes(t *testing.T) {
 		}
 	}
 	pushed, pulled, gossiped := enter(), enter(), enter()
-	check("a change that has not arrived", pushed, Route{Way: NoWay})
+	check("a change that has not arrived", pushed, Route{Via: NotReceived})
 	receive(event.Fanout, "gary", pushed)
-	check("pushed", pushed, Route{EventWay, 1, "gary", 1})
+	check("pushed", pushed, Route{Pushed, 1, "gary", 1})
 	receive(event.Fanout, "larry", pushed)
-	check("pushed twice", pushed, Route{EventWay, 1, "gary", 2})
+	check("pushed twice", pushed, Route{Pushed, 1, "gary", 2})
 	receive(event.Pull, "gary", pulled)
-	check("pulled", pulled, Route{Way: event.Pull})
+	check("pulled", pulled, Route{Via: event.Pull})
 	i.cfg.GossipRoute = func(isWanted func([]byte) bool) (r member.Route, ok bool) {
 		if isWanted(nil) || isWanted([]byte{2}) || !isWanted(crdt.Encode(pulled, gossiped)) {
 			return r, false
 		}
 		return member.Route{Hops: 3, From: "joe", Copies: 4}, true
 	}
-	check("pulled, and then gossiped", pulled, Route{Way: event.Pull, Copies: 4})
+	check("pulled, and then gossiped", pulled, Route{Via: event.Pull, Copies: 4})
 	receive(event.Gossip, "larry", gossiped)
-	check("gossiped", gossiped, Route{EventWay, 3, "joe", 4})
+	check("gossiped", gossiped, Route{Pushed, 3, "joe", 4})
 }

@@ -45,7 +45,7 @@ type Difference struct {
 	Same         bool   // the digests match
 	Ours, Theirs crdt.Digest
 	Here, There  MissingChanges // changes that only we have, and that only the peer has
-	Whole        bool           // a delta wasn't available, so full states were compared
+	IsFullState  bool           // a delta wasn't available, so full states were compared
 }
 
 // A peerReplica is what fetchReplica learned about a peer.
@@ -115,7 +115,7 @@ func compareReplicas(replica *replica.Store, name string, peer peerReplica, ther
 	}
 	if ours != nil {
 		// A peer with nothing new also sends its state, so receiving one doesn't imply that its log was trimmed.
-		diff.Whole = !complete || !there.version.Covers(peer.version)
+		diff.IsFullState = !complete || !there.version.Covers(peer.version)
 		theirs := cmp.Or(peer.state, &crdt.State{Version: peer.version})
 		ours.Compare(theirs, func(side crdt.Side, m crdt.Mutation) {
 			switch {

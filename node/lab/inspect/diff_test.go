@@ -74,8 +74,8 @@ func TestDifferenceOfStates(t *testing.T) {
 				if diff.There.None() {
 					t.Errorf("%s: There.None() = true, want false because the local replica is missing changes", where)
 				}
-				if diff.Whole != isWhole {
-					t.Errorf("%s: Whole = %v, want %v", where, diff.Whole, isWhole)
+				if diff.IsFullState != isWhole {
+					t.Errorf("%s: Whole = %v, want %v", where, diff.IsFullState, isWhole)
 				}
 				if want := ours.Digest(); diff.Ours != want {
 					t.Errorf("%s: Ours = %x, want the local digest %x", where, diff.Ours[:], want[:])

@@ -200,7 +200,7 @@ func TestLookFindsDifferences(t *testing.T) {
 		for _, pair := range [][2]*replica.Store{{larry, moe}, {moe, larry}} {
 			var ms []crdt.Mutation
 			pair[0].View(func(d *crdt.Document) { ms, _ = d.Since(pair[1].Version()) })
-			if err := pair[1].Merge(ms, replica.Delivery{Way: event.Pull}); err != nil {
+			if err := pair[1].Merge(ms, replica.Delivery{Via: event.Pull}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -10,9 +10,9 @@ import (
 
 // Additional [event.Way] values that appear only in query results.
 const (
-	EventWay event.Way = "event"   // pushed, either by gossip or directly
-	OldWay   event.Way = "unknown" // the record of its arrival has been overwritten
-	NoWay    event.Way = "none"    // not received, though a change that supersedes it may have been
+	Pushed      event.Mechanism = "event"   // pushed, either by gossip or directly
+	Forgotten   event.Mechanism = "unknown" // the record of its arrival has been overwritten
+	NotReceived event.Mechanism = "none"    // not received, though a change that supersedes it may have been
 )
 
 // A Fate is the current status of an entry or exit.
@@ -29,17 +29,17 @@ const (
 // A TracedChange is an entry or exit, annotated with how it arrived and what became of it.
 type TracedChange struct {
 	crdt.Trace
-	Way       event.Way
+	Via       event.Mechanism
 	Fate      Fate
 	Overtaken bool // already superseded on arrival
 }
 
 // An Account is one plate's history, as known to this replica.
 type Account struct {
-	Plate   lot.Plate
-	In      bool           // the vehicle is parked
-	Stories []TracedChange // its entries and exits, in ascending order of rank
-	Whole   bool           // Stories is known to be complete
+	Plate      lot.Plate
+	In         bool           // the vehicle is parked
+	Changes    []TracedChange // its entries and exits, in ascending order of rank
+	IsComplete bool           // Stories is known to be complete
 }
 
 // Why returns the entries and exits that determine whether p is in the local replica. It fails with [lot.Absent] if it
@@ -50,17 +50,17 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 		return a, err
 	}
 	var traces []crdt.Trace
-	i.cfg.Replica.View(func(d *crdt.Document) { traces, a.Whole = d.Traces(p) })
+	i.cfg.Replica.View(func(d *crdt.Document) { traces, a.IsComplete = d.Traces(p) })
 	for _, t := range traces {
 		c := TracedChange{Trace: t, Fate: Superseded}
-		c.Way, c.Overtaken = i.wayOf(t.Dot, t.Seen)
+		c.Via, c.Overtaken = i.wayOf(t.Dot, t.Seen)
 		if t.Kind == crdt.Exit {
 			c.Fate = Done
 		}
-		a.Stories = append(a.Stories, c)
+		a.Changes = append(a.Changes, c)
 	}
-	for n := len(a.Stories) - 1; n >= 0; n-- { // the highest-ranked live entry wins
-		switch s := &a.Stories[n]; {
+	for n := len(a.Changes) - 1; n >= 0; n-- { // the highest-ranked live entry wins
+		switch s := &a.Changes[n]; {
 		case !s.Live:
 		case a.In:
 			s.Fate = Conflict
@@ -70,9 +70,9 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 		}
 	}
 	switch {
-	case len(a.Stories) > 0:
+	case len(a.Changes) > 0:
 		return a, nil
-	case a.Whole:
+	case a.IsComplete:
 		return a, lot.Refuse(lot.Absent, `this node has no record of %s; "read" lists the vehicles`, p)
 	}
 	return a, lot.Refuse(lot.Absent, `nothing is known of %s here, and older changes are no longer known; "read" lists the vehicles`, p)
@@ -80,17 +80,17 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 
 // wayOf returns how a change arrived and whether it was already superseded by then. isSeen means that the replica has
 // it. A seen change that was never recorded must have come in a full state.
-func (i *Inspector) wayOf(dot crdt.Dot, isSeen bool) (way event.Way, isOvertaken bool) {
+func (i *Inspector) wayOf(dot crdt.Dot, isSeen bool) (via event.Mechanism, isOvertaken bool) {
 	found, _, hasWrapped := i.arrived.find(lot.ChangeID{Host: dot.Replica.Host(), Seq: dot.Seq})
 	switch {
 	case !isSeen:
-		return NoWay, false
-	case found.way == event.Gossip || found.way == event.Fanout:
-		return EventWay, found.overtaken
-	case found.way != "":
-		return found.way, found.overtaken
+		return NotReceived, false
+	case found.via == event.Gossip || found.via == event.Fanout:
+		return Pushed, found.overtaken
+	case found.via != "":
+		return found.via, found.overtaken
 	case hasWrapped:
-		return OldWay, false
+		return Forgotten, false
 	}
 	return event.State, false
 }

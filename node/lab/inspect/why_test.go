@@ -28,8 +28,8 @@ func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 }
 
 // deliveries lists ways in which a remote change can arrive, and how the "why" command labels each one.
-var deliveries = []struct{ way, why event.Way }{
-	{event.Gossip, EventWay}, {event.Fanout, EventWay}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
+var deliveries = []struct{ via, why event.Mechanism }{
+	{event.Gossip, Pushed}, {event.Fanout, Pushed}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
 }
 
 // For each of a plate's entries and exits, Inspector.Why must report how it reached this node and what became of it
@@ -38,23 +38,23 @@ func TestAccountOfPlate(t *testing.T) {
 	larry, bus := newTestLedger("larry")
 	inspector := newTestInspector(larry, bus)
 	_, _ = larry.Record(t.Context(), lot.Request{Settings: []lot.Setting{{Name: "gates", Value: 12, Initial: true}, {Name: "spaces", Value: 9, Initial: true}}})
-	if a, err := inspector.Why(t.Context(), "A"); lot.CodeOf(err) != lot.Absent || a.In || !a.Whole {
+	if a, err := inspector.Why(t.Context(), "A"); lot.CodeOf(err) != lot.Absent || a.In || !a.IsComplete {
 		t.Errorf("an unknown plate: %+v, %v", a, err)
 	}
-	var ways []event.Way
+	var ways []event.Mechanism
 	var fates []Fate
 	check := func(isIn bool) {
 		t.Helper()
 		a, err := inspector.Why(t.Context(), "A")
-		if err != nil || a.In != isIn || a.Plate != "A" || !a.Whole {
+		if err != nil || a.In != isIn || a.Plate != "A" || !a.IsComplete {
 			t.Errorf("the account is %+v, %v", a, err)
 		}
-		var gotWays []event.Way
+		var gotWays []event.Mechanism
 		var gotFates []Fate
-		for _, s := range a.Stories {
-			gotWays, gotFates = append(gotWays, s.Way), append(gotFates, s.Fate)
-			if route := inspector.route(s.Dot); route.Way != s.Way {
-				t.Errorf("the route names the way %s, and Why %s", route.Way, s.Way)
+		for _, s := range a.Changes {
+			gotWays, gotFates = append(gotWays, s.Via), append(gotFates, s.Fate)
+			if route := inspector.route(s.Dot); route.Via != s.Via {
+				t.Errorf("the route names the way %s, and Why %s", route.Via, s.Via)
 			}
 		}
 		if !slices.Equal(gotWays, ways) || !slices.Equal(gotFates, fates) {
@@ -65,12 +65,12 @@ func TestAccountOfPlate(t *testing.T) {
 	tick := func() time.Time { now = now.Add(time.Second); return now }
 	for range 2 {
 		for _, user := range []string{"", "gary"} {
-			way := map[string]event.Way{"": event.Own, "gary": event.Served}[user]
+			via := map[string]event.Mechanism{"": event.Own, "gary": event.Served}[user]
 			for _, out := range []bool{false, true} {
 				if _, err := larry.Record(t.Context(), lot.Request{For: user, Movements: []lot.Movement{{Plate: "A", Gate: 11, Out: out}}}); err != nil {
 					t.Fatal(err)
 				}
-				ways, fates = append(ways, way), append(fates, Live)
+				ways, fates = append(ways, via), append(fates, Live)
 				if out {
 					fates[len(fates)-2], fates[len(fates)-1] = Superseded, Done
 				}
@@ -81,7 +81,7 @@ func TestAccountOfPlate(t *testing.T) {
 		for i, c := range deliveries { // concurrent entries from different nodes
 			d := crdt.New(crdt.NewReplica(fmt.Sprint("node", len(ways), i), 1), 10)
 			entries = append(entries, d.Enter(tick().Add(2*time.Hour), "A", 12))
-			if err := larry.Merge(entries[i:], replica.Delivery{Way: c.way}); err != nil {
+			if err := larry.Merge(entries[i:], replica.Delivery{Via: c.via}); err != nil {
 				t.Fatal(err)
 			}
 			ways, fates = append(ways, c.why), append(fates, Live)
@@ -104,11 +104,11 @@ func TestAccountOfPlate(t *testing.T) {
 	gary := crdt.New(crdt.NewReplica("gary", 1), 10)
 	entry, exit := gary.Enter(now, "B", 1), gary.Exit(now, "B", 1)
 	for i, m := range []crdt.Mutation{exit, entry} {
-		if err := larry.Merge([]crdt.Mutation{m}, replica.Delivery{Way: event.Pull}); err != nil {
+		if err := larry.Merge([]crdt.Mutation{m}, replica.Delivery{Via: event.Pull}); err != nil {
 			t.Fatal(err)
 		}
 		a, err := inspector.Why(t.Context(), "B")
-		want := []event.Way{NoWay, event.Pull}
+		want := []event.Mechanism{NotReceived, event.Pull}
 		if i == 1 {
 			want[0] = event.Pull
 		}
@@ -120,20 +120,20 @@ func TestAccountOfPlate(t *testing.T) {
 		if a.In {
 			t.Errorf("%s: In = true, want false", call)
 		}
-		if len(a.Stories) != 2 {
-			t.Errorf("%s: got %d changes, want the entry and the exit: %+v", call, len(a.Stories), a.Stories)
+		if len(a.Changes) != 2 {
+			t.Errorf("%s: got %d changes, want the entry and the exit: %+v", call, len(a.Changes), a.Changes)
 			continue
 		}
-		if got := a.Stories[0].Way; got != want[0] {
+		if got := a.Changes[0].Via; got != want[0] {
 			t.Errorf("%s: the entry has Way = %q, want %q", call, got, want[0])
 		}
-		if got := a.Stories[1].Way; got != want[1] {
+		if got := a.Changes[1].Via; got != want[1] {
 			t.Errorf("%s: the exit has Way = %q, want %q", call, got, want[1])
 		}
-		if got, want := a.Stories[0].Overtaken, i == 1; got != want {
+		if got, want := a.Changes[0].Overtaken, i == 1; got != want {
 			t.Errorf("%s: the entry has Overtaken = %v, want %v", call, got, want)
 		}
-		if a.Stories[1].Overtaken {
+		if a.Changes[1].Overtaken {
 			t.Errorf("%s: the exit has Overtaken = true, want false", call)
 		}
 	}
@@ -142,7 +142,7 @@ func TestAccountOfPlate(t *testing.T) {
 	if err := larry.MergeState(gary.State(), replica.Delivery{}); err != nil {
 		t.Fatal(err)
 	}
-	if a, err := inspector.Why(t.Context(), "C"); err != nil || len(a.Stories) != 1 || a.Stories[0].Way != event.State {
+	if a, err := inspector.Why(t.Context(), "C"); err != nil || len(a.Changes) != 1 || a.Changes[0].Via != event.State {
 		t.Errorf("a vehicle in a whole state: %+v, %v", a, err)
 	}
 }

@@ -45,7 +45,7 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 			}
 		}
 		for i, n := range nodes {
-			if err := n.Merge(loaded[1-i], replica.Delivery{Way: event.Pull}); err != nil {
+			if err := n.Merge(loaded[1-i], replica.Delivery{Via: event.Pull}); err != nil {
 				t.Error(err)
 			}
 			if taken := n.Spaces().Taken; taken != len(saved) {
@@ -63,7 +63,7 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 			}
 			return ms
 		})
-		if err := nodes[1].Merge(exits, replica.Delivery{Way: event.Pull}); err != nil {
+		if err := nodes[1].Merge(exits, replica.Delivery{Via: event.Pull}); err != nil {
 			t.Error(err)
 		}
 		if nodes[0].Digest() != nodes[1].Digest() || nodes[0].Spaces().Taken != 0 {

@@ -35,7 +35,7 @@ func BenchmarkInstruments(b *testing.B) {
 			for _, d := range deltas {
 				ms, err := crdt.Decode(d)
 				if err == nil {
-					err = s.Merge(ms, replica.Delivery{Way: event.Gossip, Bytes: len(d)})
+					err = s.Merge(ms, replica.Delivery{Via: event.Gossip, Bytes: len(d)})
 				}
 				if err != nil {
 					b.Fatal(err)
@@ -88,8 +88,8 @@ func BenchmarkEvents(b *testing.B) {
 	changes := []lot.Change{{Kind: lot.Entered, At: time.Now()}}
 	b.ReportAllocs()
 	for b.Loop() {
-		bus.Applied.Emit(event.Applied{Way: event.Gossip, Changes: changes})
-		bus.Merged.Emit(event.Merged{Way: event.Gossip, Bytes: 60, New: 1})
+		bus.Applied.Emit(event.Applied{Via: event.Gossip, Changes: changes})
+		bus.Merged.Emit(event.Merged{Via: event.Gossip, Bytes: 60, New: 1})
 	}
 }
 
@@ -112,10 +112,10 @@ func TestEventsDoNotAllocate(t *testing.T) {
 			countEvents(bus, promauto.With(nil))
 		}
 		if n := testing.AllocsPerRun(100, func() {
-			bus.Applied.Emit(event.Applied{Way: event.Own, Changes: changes})
-			bus.Sent.Emit(event.Sent{Way: event.Fanout, Deltas: 1, Changes: 2, Bytes: 60})
-			bus.Merged.Emit(event.Merged{Way: event.Gossip, Bytes: 60, New: 1})
-			bus.Applied.Emit(event.Applied{Way: event.Gossip, Changes: changes})
+			bus.Applied.Emit(event.Applied{Via: event.Own, Changes: changes})
+			bus.Sent.Emit(event.Sent{Via: event.Fanout, Deltas: 1, Changes: 2, Bytes: 60})
+			bus.Merged.Emit(event.Merged{Via: event.Gossip, Bytes: 60, New: 1})
+			bus.Applied.Emit(event.Applied{Via: event.Gossip, Changes: changes})
 			bus.Command.Emit(event.Command{Code: lot.Full, AtGate: true, GateTook: time.Millisecond})
 			bus.Pulled.Emit(event.Pulled{Outcome: event.News, Took: time.Millisecond})
 			bus.Rejected.Emit(event.Rejected{Why: event.Forged})

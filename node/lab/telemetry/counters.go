@@ -41,7 +41,7 @@ func countCommands(bus *event.Bus, f promauto.Factory) {
 	exits := newCounter(f, "parking_exits_total",
 		"Exits that this node has recorded for its own users or at gates that run here."+useSum)
 	bus.Applied.Attach(func(e event.Applied) {
-		if !e.Way.IsLocal() {
+		if !e.Via.IsLocal() {
 			return
 		}
 		for i := range e.Changes {
@@ -100,21 +100,21 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		"Changes in the messages of parking_deltas_total, except those in the lane state."+compareCounts)
 	bytes := newVector("parking_delta_bytes_total",
 		"Size of the messages of parking_deltas_total, before encryption and without the headers of Serf."+compareCounts)
-	countersFor := func(direction string, lane event.Way) counters {
+	countersFor := func(direction string, lane event.Mechanism) counters {
 		return counters{
 			deltas:  deltas.WithLabelValues(direction, string(lane)),
 			changes: changes.WithLabelValues(direction, string(lane)),
 			bytes:   bytes.WithLabelValues(direction, string(lane)),
 		}
 	}
-	sent := make(map[event.Way]counters)
-	received := make(map[event.Way]counters)
-	for _, lane := range []event.Way{event.Gossip, event.Fanout, event.Pull, event.State, event.Answer} {
+	sent := make(map[event.Mechanism]counters)
+	received := make(map[event.Mechanism]counters)
+	for _, lane := range []event.Mechanism{event.Gossip, event.Fanout, event.Pull, event.State, event.Answer} {
 		sent[lane] = countersFor("sent", lane)
 		received[lane] = countersFor("received", lane)
 	}
 	bus.Sent.Attach(func(e event.Sent) {
-		c := sent[e.Way]
+		c := sent[e.Via]
 		c.deltas.Add(float64(e.Deltas))
 		c.changes.Add(float64(e.Changes))
 		c.bytes.Add(float64(e.Bytes))
@@ -133,10 +133,10 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 			outcome = "new"
 		}
 		merges[outcome].Inc()
-		c := received[e.Way]
+		c := received[e.Via]
 		c.deltas.Inc()
 		c.bytes.Add(float64(e.Bytes))
-		if e.Way != event.State {
+		if e.Via != event.State {
 			c.changes.Add(float64(e.New + e.Known + e.Forged))
 		}
 	})
@@ -149,7 +149,7 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		Buckets: []float64{.001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 30, 60, 300},
 	})
 	bus.Applied.Attach(func(e event.Applied) {
-		if e.Way.IsLocal() || e.Way == event.Log || !bus.IsReady() {
+		if e.Via.IsLocal() || e.Via == event.Log || !bus.IsReady() {
 			return
 		}
 		now := time.Now().UnixMilli()
@@ -172,7 +172,7 @@ func countPulls(bus *event.Bus, f promauto.Factory) {
 		"How often this node has asked another one for missing changes, by outcome: both had the same digest, "+
 			"it got changes (news) or the whole lot (state), it waits for another pull that fetches the whole lot (deferred), "+
 			"or the pull failed."+useSum,
-		"outcome", event.Same, event.News, event.Whole, event.Deferred, event.Failed)
+		"outcome", event.Same, event.News, event.FullState, event.Deferred, event.Failed)
 	took := f.NewHistogram(prometheus.HistogramOpts{
 		Name:    "parking_pull_seconds",
 		Help:    "Duration of the pulls of parking_pulls_total, except those with the outcome same or failed." + useSum,

@@ -81,16 +81,16 @@ func testEachEvent(t *testing.T) {
 		}
 		return all
 	}
-	for _, way := range []event.Way{event.Own, event.Served} {
-		check(way, func() { bus.Applied.Emit(event.Applied{Way: way, Changes: moved(2, 5, time.Now())}) }, scrape{"parking_entries_total": 2, "parking_exits_total": 5})
+	for _, via := range []event.Mechanism{event.Own, event.Served} {
+		check(via, func() { bus.Applied.Emit(event.Applied{Via: via, Changes: moved(2, 5, time.Now())}) }, scrape{"parking_entries_total": 2, "parking_exits_total": 5})
 	}
 	check("Announced", func() { bus.Announced.Emit(event.Announced{}) }, scrape{"parking_announcements_total": 1})
 
-	for _, lane := range []event.Way{event.Gossip, event.Fanout, event.Pull, event.State, event.Answer} {
+	for _, lane := range []event.Mechanism{event.Gossip, event.Fanout, event.Pull, event.State, event.Answer} {
 		series := func(metric, direction string) string {
 			return "parking_" + metric + `_total{direction="` + direction + `",lane="` + string(lane) + `"}`
 		}
-		check(lane, func() { bus.Sent.Emit(event.Sent{Way: lane, Deltas: 2, Changes: 3, Bytes: 7}) }, scrape{
+		check(lane, func() { bus.Sent.Emit(event.Sent{Via: lane, Deltas: 2, Changes: 3, Bytes: 7}) }, scrape{
 			series("deltas", "sent"): 2, series("delta_changes", "sent"): 3, series("delta_bytes", "sent"): 7,
 		})
 		for _, m := range []struct {
@@ -100,7 +100,7 @@ func testEachEvent(t *testing.T) {
 			{event.Merged{New: 12}, "new"}, {event.Merged{New: 1, Known: 2}, "partial"}, {event.Merged{New: 1, Forged: 2}, "partial"},
 			{event.Merged{New: 1, Known: 2, Forged: 4}, "partial"}, {event.Merged{Known: 2}, "known"}, {event.Merged{Forged: 2}, "known"},
 		} {
-			m.Way, m.Bytes = lane, 99
+			m.Via, m.Bytes = lane, 99
 			want := scrape{series("deltas", "received"): 1, series("delta_bytes", "received"): 99, `parking_merges_total{outcome="` + m.outcome + `"}`: 1}
 			if lane != event.State {
 				want[series("delta_changes", "received")] = float64(m.New + m.Known + m.Forged)
@@ -113,9 +113,9 @@ func testEachEvent(t *testing.T) {
 		if seconds > 0 {
 			want["parking_convergence_seconds_sum"] = 12 * seconds
 		}
-		check(age, func() { bus.Applied.Emit(event.Applied{Way: event.Gossip, Changes: moved(5, 7, time.Now().Add(-age))}) }, want)
+		check(age, func() { bus.Applied.Emit(event.Applied{Via: event.Gossip, Changes: moved(5, 7, time.Now().Add(-age))}) }, want)
 	}
-	for _, outcome := range []event.Outcome{event.Same, event.News, event.Whole, event.Deferred, event.Failed} {
+	for _, outcome := range []event.Outcome{event.Same, event.News, event.FullState, event.Deferred, event.Failed} {
 		want := scrape{`parking_pulls_total{outcome="` + string(outcome) + `"}`: 1}
 		if outcome != event.Same && outcome != event.Failed {
 			want["parking_pull_seconds_count"], want["parking_pull_seconds_sum"] = 1, 3

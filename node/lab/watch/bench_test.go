@@ -46,7 +46,7 @@ func BenchmarkChanges(b *testing.B) {
 						b.Fatal(err)
 					}
 				}
-				if err := n.Ledger.Merge(arriving, replica.Delivery{Way: event.Gossip, From: "gary"}); err != nil {
+				if err := n.Ledger.Merge(arriving, replica.Delivery{Via: event.Gossip, From: "gary"}); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -117,9 +117,9 @@ func (c *collector) addStep(a event.Applied) {
 	c.update(func(b *batch, now Millis) {
 		b.steps++
 		b.changes += len(a.Changes)
-		b.omitsChanges = b.omitsChanges || a.Whole
+		b.omitsChanges = b.omitsChanges || a.IsFullState
 		kind := KindMerge
-		if a.Way.IsLocal() {
+		if a.Via.IsLocal() {
 			kind = KindChange
 		}
 		if b.totals[kind] == nil {

@@ -57,17 +57,17 @@ func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 		e.Made = append(e.Made, c)
 	}
 	if kind == KindMerge {
-		e.Lane = string(a.Way)
+		e.Lane = string(a.Via)
 		e.From = a.From
 		e.Sent = millis(a.Asked)
 		e.Dots = dots
-		if a.Way == event.Gossip && t.Relay != nil && len(a.Mutations) > 0 {
+		if a.Via == event.Gossip && t.Relay != nil && len(a.Mutations) > 0 {
 			dot := a.Mutations[0].Dot
 			e.complete = func(e *Event) { e.Via = t.Relay(dot) }
 		}
 		return []*Event{e}
 	}
-	e.By = string(a.Way)
+	e.By = string(a.Via)
 	events := []*Event{e}
 	if t.Group != nil {
 		return events // the Raft leader retransmits, so a fault only delays changes
@@ -92,10 +92,10 @@ func gossipEvent(c member.Copy) *Event {
 }
 
 func fanoutEvent(m event.Merged) *Event {
-	if m.Way != event.Fanout || len(m.Changes) > maxChanges {
+	if m.Via != event.Fanout || len(m.Changes) > maxChanges {
 		return nil
 	}
-	return &Event{Kind: KindCopy, Lane: string(m.Way), From: m.From, Dots: dotsOf(m.Changes)}
+	return &Event{Kind: KindCopy, Lane: string(m.Via), From: m.From, Dots: dotsOf(m.Changes)}
 }
 
 func dotsOf(ms []crdt.Mutation) (dots []string) {
@@ -150,7 +150,7 @@ func (t *Tracer) gateEvent(g event.Gate) *Event {
 	}
 	e := &Event{Kind: KindGate, Gates: []lot.GateID{g.Gate}, On: new(g.Transition == event.Started)}
 	// The winning claim records why the gate runs here. Bus listeners must not block, but Site is lock-free.
-	if claims := t.Ledger.Site().Claims[g.Gate]; *e.On && len(claims) > 0 {
+	if claims := t.Ledger.Layout().Claims[g.Gate]; *e.On && len(claims) > 0 {
 		e.Why = slices.MaxFunc(claims, lot.Claim.Compare).Reason
 	}
 	return e

@@ -100,7 +100,7 @@ func TestStepsBecomeEvents(t *testing.T) {
 		{Dot: "gary/abcd1234:10", What: "set", Key: "gates", Value: 12, Supersedes: []string{}},
 	}
 	a := event.Applied{
-		Way: event.Own, Changes: []lot.Change{change, setting}, Digest: crdt.Digest{1, 2, 3, 4, 5}, Vehicles: crdt.Digest{6, 7, 8, 9, 10},
+		Via: event.Own, Changes: []lot.Change{change, setting}, Digest: crdt.Digest{1, 2, 3, 4, 5}, Vehicles: crdt.Digest{6, 7, 8, 9, 10},
 		Spaces: lot.Spaces{Taken: 5, Total: 6},
 	}
 	want := Event{Made: made, Digest: "01020304", Content: "06070809/6", Taken: new(5), Spaces: 6}
@@ -113,9 +113,9 @@ func TestStepsBecomeEvents(t *testing.T) {
 	own := want
 	own.Kind, own.By = KindChange, "own"
 	check(own)
-	a.Way, own.By = event.Served, "served"
+	a.Via, own.By = event.Served, "served"
 	check(own)
-	a.Way, a.From, a.Asked = event.Pull, "gary", asked
+	a.Via, a.From, a.Asked = event.Pull, "gary", asked
 	want.Kind, want.Lane, want.From, want.Sent, want.Dots = KindMerge, "pull", "gary", millis(asked), []string{"gary/abcd1234:9", "gary/abcd1234:10"}
 	check(want)
 }

@@ -44,7 +44,7 @@ func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 		l.Connect(testkit.Pusher[crdt.Mutation]{OnPush: func(ms []crdt.Mutation) {
 			for j, other := range ledgers {
 				if j != i {
-					_ = other.Merge(ms, replica.Delivery{Way: event.Gossip})
+					_ = other.Merge(ms, replica.Delivery{Via: event.Gossip})
 				}
 			}
 		}})

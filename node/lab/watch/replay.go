@@ -97,7 +97,7 @@ func replayHistories(
 		}
 		bus.Applied.Attach(func(a event.Applied) {
 			r.addStep(p, a)
-			if a.Way.IsLocal() {
+			if a.Via.IsLocal() {
 				p.made = append(p.made, a.Mutations...)
 				for range a.Mutations {
 					p.madeAt = append(p.madeAt, p.at)
@@ -274,7 +274,7 @@ func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 		return c.Plate == "" && !isUserSetting
 	})
 	kind := KindMerge
-	if a.Way.IsLocal() {
+	if a.Via.IsLocal() {
 		kind = KindChange
 	}
 	var e *Event

@@ -40,7 +40,7 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	})
 	// Read everything else after draining c. A concurrent change then appears in the snapshot, in a later event or in
 	// both, but is never lost.
-	node.Spaces = t.Ledger.Site().Spaces
+	node.Spaces = t.Ledger.Layout().Spaces
 	node.Content = contentID(entries, node.Spaces)
 	node.Gates = append([]lot.GateID{}, t.Running()...)
 	if t.Group != nil {

@@ -102,10 +102,10 @@ func TestBatchIsLimited(t *testing.T) {
 		steps, changes int // number of Applied events, and changes per event
 		isAggregated   bool
 	}{{maxListed, 1, false}, {maxListed + 1, 1, true}, {1, maxChanges, false}, {1, maxChanges + 1, true}, {2, maxChanges / 2, false}, {2, maxChanges/2 + 1, true}} {
-		for _, way := range []event.Way{event.Own, event.Pull} {
+		for _, via := range []event.Mechanism{event.Own, event.Pull} {
 			entries := 0
 			for i := range test.steps {
-				s := event.Applied{Way: way, Spaces: lot.Spaces{Taken: i, Total: 1000}, Digest: crdt.Digest{byte(i)}}
+				s := event.Applied{Via: via, Spaces: lot.Spaces{Taken: i, Total: 1000}, Digest: crdt.Digest{byte(i)}}
 				for j := range test.changes {
 					change := lot.Change{ChangeID: lot.ChangeID{Host: gary, Seq: uint64(2 * (i*test.changes + j))}, Kind: lot.Exited}
 					if j%3 == 0 {
@@ -130,7 +130,7 @@ func TestBatchIsLimited(t *testing.T) {
 			}
 			all := test.steps * test.changes
 			e := events[0]
-			where := fmt.Sprintf("aggregating %d steps of %d changes (way %q)", test.steps, test.changes, way)
+			where := fmt.Sprintf("aggregating %d steps of %d changes (way %q)", test.steps, test.changes, via)
 			if len(events) != 1 {
 				t.Errorf("%s: got %d events, want 1", where, len(events))
 				continue
@@ -156,10 +156,10 @@ func TestBatchIsLimited(t *testing.T) {
 			if want := fmt.Sprintf("%02x000000", test.steps-1); e.Digest != want {
 				t.Errorf("%s: Digest = %q, want %q from the last step", where, e.Digest, want)
 			}
-			if (e.Kind == KindChange) != way.IsLocal() {
+			if (e.Kind == KindChange) != via.IsLocal() {
 				t.Errorf("%s: Kind = %q, want %q if and only if the changes are local", where, e.Kind, KindChange)
 			}
-			if (e.Lane == LaneSeveral) == way.IsLocal() {
+			if (e.Lane == LaneSeveral) == via.IsLocal() {
 				t.Errorf("%s: Lane = %q, want %q if and only if the changes are remote", where, e.Lane, LaneSeveral)
 			}
 		}

@@ -101,7 +101,7 @@ type arrivals struct {
 
 // addChanges is the event listener for remote entries. Local ones are left to recordEntries.
 func (a *arrivals) addChanges(step event.Applied) {
-	if step.Way == event.Own {
+	if step.Via == event.Own {
 		return
 	}
 	now := time.Now()
@@ -110,7 +110,7 @@ func (a *arrivals) addChanges(step event.Applied) {
 			a.add(number, now, false)
 		}
 	}
-	if step.Whole {
+	if step.IsFullState {
 		a.needsScan.Store(true)
 	}
 }

@@ -39,7 +39,7 @@ func Handler(n *node.Node, version string) (path string, h http.Handler) {
 	})
 	n.Events().Gate.Attach(func(event.Gate) { settleGates() })
 	n.Events().Applied.Attach(func(step event.Applied) {
-		if step.Whole || slices.ContainsFunc(step.Changes, func(c lot.Change) bool { return c.Kind == lot.Claimed }) {
+		if step.IsFullState || slices.ContainsFunc(step.Changes, func(c lot.Change) bool { return c.Kind == lot.Claimed }) {
 			settleGates()
 		}
 	})

@@ -60,10 +60,10 @@ func marshal(m proto.Message) []byte {
 }
 
 // Site returns the lot's settings and gate claims without locking. The caller must not modify the result.
-func (s *Store) Site() lot.Site { return *s.site.Load() }
+func (s *Store) Layout() lot.Layout { return *s.layout.Load() }
 
-func readSite(d *crdt.Document) lot.Site {
-	s := lot.Site{Gates: setting(d, keyGates), Spaces: setting(d, keySpaces), Claims: make(map[lot.GateID][]lot.Claim)}
+func readLayout(d *crdt.Document) lot.Layout {
+	s := lot.Layout{Gates: setting(d, keyGates), Spaces: setting(d, keySpaces), Claims: make(map[lot.GateID][]lot.Claim)}
 	for g := lot.GateID(1); int(g) <= lot.MaxGates; g++ {
 		if all := claims(d, g); len(all) > 0 {
 			s.Claims[g] = all

@@ -20,8 +20,8 @@ type fakeBook struct {
 	crashes atomic.Int64  // crashes reported by the keeper
 }
 
-func (c *fakeBook) keeper() *Keeper[int64] {
-	return NewKeeper(func(_ lot.GateID, p Passage) (int64, error) {
+func (c *fakeBook) keeper() *Supervisor[int64] {
+	return NewSupervisor(func(_ lot.GateID, p Passage) (int64, error) {
 		time.Sleep(c.delay)
 		switch {
 		case p.Plate == "BUG":

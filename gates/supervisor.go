@@ -16,9 +16,9 @@ import (
 // A Keeper supervises the gates that run on one node. Each gate has its own supervisor, which restarts it after a panic
 // and backs off if it keeps crashing, so one gate can't take down the others or the node. A Keeper is safe for
 // concurrent use.
-type Keeper[R any] struct {
+type Supervisor[R any] struct {
 	// See NewController for how these are wired up.
-	book    Book[R]
+	book    RecordFunc[R]
 	onCrash func(lot.GateID, string)
 	onRun   func(lot.GateID, bool)
 
@@ -29,12 +29,12 @@ type Keeper[R any] struct {
 
 // NewKeeper returns a Keeper with no gates. It calls onRun when a gate starts or stops, and onCrash when one panics.
 // Neither callback may block.
-func NewKeeper[R any](book Book[R], onCrash func(g lot.GateID, why string), onRun func(g lot.GateID, on bool)) *Keeper[R] {
-	return &Keeper[R]{book: book, onCrash: onCrash, onRun: onRun, gates: make(map[lot.GateID]*gate[R])}
+func NewSupervisor[R any](book RecordFunc[R], onCrash func(g lot.GateID, why string), onRun func(g lot.GateID, on bool)) *Supervisor[R] {
+	return &Supervisor[R]{book: book, onCrash: onCrash, onRun: onRun, gates: make(map[lot.GateID]*gate[R])}
 }
 
 // Start starts a gate under a new supervisor. It returns false if the gate is already running or the Keeper is closed.
-func (k *Keeper[R]) Start(id lot.GateID) bool {
+func (k *Supervisor[R]) Start(id lot.GateID) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.closed || k.gates[id] != nil {
@@ -64,7 +64,7 @@ func (k *Keeper[R]) Start(id lot.GateID) bool {
 }
 
 // Stop lets a gate finish its current request, and waits for it to exit. It reports whether the gate was running.
-func (k *Keeper[R]) Stop(id lot.GateID) bool {
+func (k *Supervisor[R]) Stop(id lot.GateID) bool {
 	k.mu.Lock()
 	g := k.gates[id]
 	delete(k.gates, id)
@@ -79,7 +79,7 @@ func (k *Keeper[R]) Stop(id lot.GateID) bool {
 }
 
 // Close stops every gate and prevents new ones from starting.
-func (k *Keeper[R]) Close() {
+func (k *Supervisor[R]) Close() {
 	k.mu.Lock()
 	k.closed = true
 	k.mu.Unlock()
@@ -89,14 +89,14 @@ func (k *Keeper[R]) Close() {
 }
 
 // Running returns the IDs of the local gates in ascending order.
-func (k *Keeper[R]) Running() []lot.GateID {
+func (k *Supervisor[R]) Running() []lot.GateID {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Sorted(maps.Keys(k.gates))
 }
 
 // Runs reports whether a gate runs on this node.
-func (k *Keeper[R]) Runs(id lot.GateID) bool {
+func (k *Supervisor[R]) Runs(id lot.GateID) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.gates[id] != nil
@@ -107,17 +107,17 @@ func (k *Keeper[R]) Runs(id lot.GateID) bool {
 //
 // [ErrElsewhere] means that the gate wasn't running or stopped first, and [ErrBusy] that ctx was done first. In both
 // cases the request will never be handled. After [ErrCrashed], the outcome is unknown.
-func (k *Keeper[R]) Pass(ctx context.Context, id lot.GateID, p Passage) (R, error) {
+func (k *Supervisor[R]) Pass(ctx context.Context, id lot.GateID, p Passage) (R, error) {
 	return k.send(ctx, id, request[R]{passage: p})
 }
 
 // Crash makes a gate panic, so that users can watch its supervisor restart it.
-func (k *Keeper[R]) Crash(ctx context.Context, id lot.GateID) error {
+func (k *Supervisor[R]) Crash(ctx context.Context, id lot.GateID) error {
 	_, err := k.send(ctx, id, request[R]{crash: true})
 	return err
 }
 
-func (k *Keeper[R]) send(ctx context.Context, id lot.GateID, r request[R]) (none R, err error) {
+func (k *Supervisor[R]) send(ctx context.Context, id lot.GateID, r request[R]) (none R, err error) {
 	k.mu.Lock()
 	g := k.gates[id]
 	k.mu.Unlock()

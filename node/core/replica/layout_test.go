@@ -83,17 +83,17 @@ func TestUnknownValuesAreLeftOut(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	before := larry.Site()
+	before := larry.Layout()
 	for i, value := range [][]byte{
 		[]byte("nonsense"), {}, marshal(&wire.Claim{Node: "", Epoch: 9}), marshal(&wire.Claim{Node: "NOT VALID", Epoch: 9}),
 		marshal(&wire.Setting{Value: lot.MaxSpaces + 1}), marshal(&wire.Setting{Value: -1}),
 	} {
 		for _, key := range []string{claimKey(12), keySpaces, keyGates, "new/12", countPrefix + "x/1"} {
 			other := crdt.New(crdt.NewReplica("gary", uint64(i+1)), 1) // a fresh replica, so its write doesn't supersede larry's
-			if err := larry.Merge([]crdt.Mutation{other.Set(time.Now(), key, value)}, Delivery{Way: event.Pull}); err != nil {
+			if err := larry.Merge([]crdt.Mutation{other.Set(time.Now(), key, value)}, Delivery{Via: event.Pull}); err != nil {
 				t.Fatal(err)
 			}
-			if got := larry.Site(); !reflect.DeepEqual(got, before) {
+			if got := larry.Layout(); !reflect.DeepEqual(got, before) {
 				t.Errorf("after %q has the value %q, the settings and claims are %+v, want %+v", key, value, got, before)
 			}
 			if got := larry.Passed(); len(got) > 0 {
