@@ -41,8 +41,11 @@ func (r *Refusal) Error() string { return r.Text }
 // Unwrap returns r.Code, so that [errors.Is] can match it.
 func (r *Refusal) Unwrap() error { return r.Code }
 
-// CodeOf returns the [Code] that err wraps. It defaults to [Refused], even if err is nil.
+// CodeOf returns the [Code] that err wraps. It returns "" if err is nil, and [Refused] if err has no code.
 func CodeOf(err error) Code {
+	if err == nil {
+		return ""
+	}
 	if c, ok := errors.AsType[Code](err); ok {
 		return c
 	}

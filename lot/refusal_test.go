@@ -60,3 +60,9 @@ func TestErrorWithoutACodeCountsAsRefused(t *testing.T) {
 		t.Errorf("a bare code: %s", got)
 	}
 }
+
+func TestSuccessHasNoCode(t *testing.T) {
+	if got := CodeOf(nil); got != "" {
+		t.Errorf(`CodeOf(nil) = %q, want ""`, got)
+	}
+}

@@ -53,7 +53,7 @@ func restartNode(c *call) (answer, error) {
 	if err := cmp.Or(c.node.CheckFaults(), lot.CheckName("name", name)); err != nil {
 		return answer{}, err
 	}
-	if err := c.node.Consents(c.ctx, name); err != nil && lot.CodeOf(err) == lot.Refused {
+	if err := c.node.Consents(c.ctx, name); lot.CodeOf(err) == lot.Refused {
 		return answer{}, err
 	}
 	err := c.engine.Restart(c.ctx, name)

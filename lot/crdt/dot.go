@@ -24,7 +24,8 @@ type identity struct {
 	hash        uint64
 }
 
-// NewReplica returns the replica with this name and incarnation.
+// NewReplica returns the replica with this name and incarnation. Give each new [Document] a random incarnation, or its
+// dots would repeat those of an earlier run, and peers would drop its mutations as duplicates.
 func NewReplica(node string, incarnation uint64) Replica {
 	h := mix(incarnation)
 	for i := range len(node) {

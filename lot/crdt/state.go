@@ -200,7 +200,7 @@ func (d *Document) After(r Replica, seq uint64) []Mutation {
 
 // Since returns what a peer with version v is missing. That is normally a delta, but it is a full state if the log
 // doesn't have all the missing mutations or if the state would be much smaller. Both results are nil if the peer is up
-// to date.
+// to date. Callers must handle both, or a peer that falls far behind never catches up.
 func (d *Document) Since(v Version) (delta []Mutation, state *State) {
 	limit := 2*(d.entries.count+len(d.keys)) + 1024
 	for rep, seen := range d.seen.Seen() {
