@@ -15,20 +15,20 @@ import (
 // Alive is a liveness probe. It returns nil if the replica, the gates and, once the node is ready, the membership view
 // all respond before ctx is done. Otherwise the error says which is stuck, or that the node has stopped. A node that is
 // partitioned from all its peers is still alive. Alive may be called before [Node.Run].
-func (n *Node) Alive(ctx context.Context) error {
+func (n Internals) Alive(ctx context.Context) error {
 	select {
-	case <-n.Life.Done():
+	case <-n.core.Life.Done():
 		return errors.New("has ended")
 	default:
 	}
 	return n.liveness.run(ctx, func(begin func(part string)) {
 		begin("the replica")
-		n.Replica.View(func(*crdt.Document) {})
+		n.core.Replica.View(func(*crdt.Document) {})
 		begin("the gates")
-		n.Controller.Check()
-		if n.Life.IsReady() {
+		n.core.Controller.Check()
+		if n.core.Life.IsReady() {
 			begin("the view of the members")
-			n.View.All()
+			n.core.View.All()
 		}
 	})
 }

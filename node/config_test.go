@@ -169,7 +169,7 @@ func TestIncarnationRepeatsOnlyWithSeed(t *testing.T) {
 			if err != nil {
 				return 0, err
 			}
-			return n.Self.Incarnation, nil
+			return n.Internals().Self.Incarnation, nil
 		},
 		"core": func(r *rand.Rand) (uint64, error) {
 			cfg := shortCoreConfig()

@@ -24,7 +24,7 @@ func Example_partition() {
 	_, stopHarry := start(cfg, "harry", larry.Addr())
 	defer stopHarry()
 	for changed := larry.Changed(); len(larry.Members()) < 3; changed = larry.Changed() {
-		<-changed
+		<-changed // Partition needs to know all the nodes; Members would count failed ones, too
 	}
 
 	_, err := larry.Partition(ctx, [][]string{{"larry"}, {"gary", "harry"}}, "partition larry | gary harry")

@@ -27,9 +27,9 @@ func newReporter(n *Node, settings []lot.Setting) *reporter {
 			r.unreportedSettings = append(r.unreportedSettings, settings[i])
 		}
 	}
-	n.Bus.ClusterJoined.Attach(func(event.ClusterJoined) {
-		if !n.Life.IsReady() {
-			r.ownershipAtJoin = n.Controller.Ownership()
+	n.core.Bus.ClusterJoined.Attach(func(event.ClusterJoined) {
+		if !n.core.Life.IsReady() {
+			r.ownershipAtJoin = n.core.Controller.Ownership()
 		}
 		r.reportSettings(true)
 	})
@@ -38,14 +38,14 @@ func newReporter(n *Node, settings []lot.Setting) *reporter {
 
 func (r *reporter) run(ctx context.Context) {
 	n := r.node
-	if n.Life.Await(ctx) != nil {
+	if n.core.Life.Await(ctx) != nil {
 		return
 	}
 	var transfers sync.WaitGroup
 	defer transfers.Wait()
-	transfers.Go(func() { n.feed.PublishTransfers(ctx, n.Controller, r.ownershipAtJoin) })
+	transfers.Go(func() { n.feed.PublishTransfers(ctx, n.core.Controller, r.ownershipAtJoin) })
 	for {
-		changed := n.Bus.LayoutChanged.Next()
+		changed := n.core.Bus.LayoutChanged.Next()
 		r.reportSettings(false)
 		if !wait.Until(ctx, changed) {
 			return
@@ -60,14 +60,14 @@ func (r *reporter) reportSettings(justJoined bool) {
 	defer r.mu.Unlock()
 	var remaining []lot.Setting
 	for _, s := range r.unreportedSettings {
-		value, isByUser := r.node.Replica.Setting(s.Name)
+		value, isByUser := r.node.core.Replica.Setting(s.Name)
 		isOverridden := value != 0 && value != s.Value
 		userSawChange := isByUser && !justJoined
 		if !isOverridden || userSawChange {
 			remaining = append(remaining, s)
 			continue
 		}
-		r.node.Bus.Notice("this node ignores --%s %d, because the cluster has %d; set %s %d changes it for all nodes",
+		r.node.core.Bus.Notice("this node ignores --%s %d, because the cluster has %d; set %s %d changes it for all nodes",
 			s.Name, s.Value, value, s.Name, s.Value)
 	}
 	r.unreportedSettings = remaining

@@ -59,9 +59,9 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 				c.AwaitReady(larry)
 				time.Sleep(time.Minute) // let the disk syncs from startup finish
 				// Record a change during shutdown, so that the journal's final sync has something to flush.
-				larry.Events().End.Attach(func(event.End) {
+				larry.Internals().Events().End.Attach(func(event.End) {
 					isSlow.Store(true)
-					larry.Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
+					larry.Internals().Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
 				})
 
 				stop()
@@ -273,7 +273,7 @@ func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
 		}
 		moved := make(chan error, 1)
 
-		go func() { moved <- larry.Move(t.Context(), 1, target.Name()) }()
+		go func() { moved <- larry.Internals().Move(t.Context(), 1, target.Name()) }()
 
 		awaitChange(t, target, "gate 1 to arrive", func() bool { return slices.Contains(target.GateStates()[0].Owners, target.Name()) })
 		if err := <-moved; err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/cluster"
 	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 )
@@ -30,7 +31,7 @@ type testCluster struct {
 	port int // last port assigned; the first node gets 7001
 
 	mu  sync.Mutex
-	dir []node.Neighbour
+	dir []cluster.Neighbour
 }
 
 // withCluster marks the test as parallel and calls f with an empty cluster inside a synctest bubble, whose clock starts
@@ -53,7 +54,7 @@ type directory struct{ l *testCluster }
 
 func (directory) Publish(string, uint64) error { return nil }
 
-func (d directory) Neighbours() ([]node.Neighbour, error) {
+func (d directory) Neighbours() ([]cluster.Neighbour, error) {
 	d.l.mu.Lock()
 	defer d.l.mu.Unlock()
 	return slices.Clone(d.l.dir), nil
@@ -65,7 +66,7 @@ func (directory) Accept(_, _ []string) error { return nil }
 // "save" and "source", need a Shell on top of the Engine.
 type terminal struct {
 	*Engine
-	node  *node.Node
+	node  node.Internals
 	t     *testing.T
 	opt   Options
 	host  *simnet.Host
@@ -73,7 +74,7 @@ type terminal struct {
 }
 
 // newUnstartedNode returns a node called larry that is never run, and so never becomes ready.
-func newUnstartedNode(t *testing.T) *node.Node {
+func newUnstartedNode(t *testing.T) node.Internals {
 	t.Helper()
 	cfg, host := simcluster.Config(t, simnet.New(1, time.Millisecond), "larry", 7001)
 	t.Cleanup(func() { _ = host.Shutdown() })
@@ -91,11 +92,11 @@ func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal
 		c(&cfg)
 	}
 	n := newNode(l.t, cfg)
-	stop, _ := l.Launch(n)
-	l.AwaitReady(n)
+	stop, _ := l.Launch(n.Node)
+	l.AwaitReady(n.Node)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.dir = append(l.dir, node.Neighbour{Name: name, Addr: n.Addr()})
+	l.dir = append(l.dir, cluster.Neighbour{Name: name, Addr: n.Addr()})
 	return &terminal{
 		Engine: &Engine{Node: n}, node: n, t: l.t, opt: Options{Format: Table}, host: host,
 		crash: func() { _ = host.Shutdown(); stop() },
@@ -103,14 +104,14 @@ func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal
 }
 
 // newNode builds a node. Its live page has a made-up URL, for "ui" to print.
-func newNode(t *testing.T, cfg node.Config) *node.Node {
+func newNode(t *testing.T, cfg node.Config) node.Internals {
 	t.Helper()
 	cfg.Page = func() string { return "http://127.0.0.1:4000/ui?key=K" }
 	n, err := node.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return n
+	return n.Internals()
 }
 
 func (a *terminal) json() *terminal {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"parking/lot"
-	"parking/node"
 	"parking/node/cookie"
+	"parking/node/cookie/rotation"
 	"parking/repl/internal/spelling"
 )
 
@@ -114,7 +114,7 @@ func rotateCookie(c *call, text string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	rows := mapSlice(r.Nodes, func(n node.Rotated) []cell {
+	rows := mapSlice(r.Nodes, func(n rotation.NodeResult) []cell {
 		state := "rotated"
 		todo := todoAfterRotation(r, n)
 		switch {
@@ -143,9 +143,9 @@ func rotateCookie(c *call, text string) (answer, error) {
 }
 
 // todoAfterRotation returns any manual step needed for n to use the new cookie and keep it across a restart.
-func todoAfterRotation(r node.Rotation, n node.Rotated) string {
+func todoAfterRotation(r rotation.Result, n rotation.NodeResult) string {
 	source := "" // where the user can find the new cookie
-	if i := slices.IndexFunc(r.Nodes, func(o node.Rotated) bool { return o.Turned && o.Kept }); i >= 0 {
+	if i := slices.IndexFunc(r.Nodes, func(o rotation.NodeResult) bool { return o.Turned && o.Kept }); i >= 0 {
 		source = fmt.Sprintf("; %s has it in %s", r.Nodes[i].Node, r.Nodes[i].Source)
 	}
 	switch {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"parking/node"
 	"parking/node/lab/fault"
 	"parking/node/member"
 	"parking/repl/internal/spelling"
@@ -13,7 +12,7 @@ import (
 
 // renderFaultBlock renders f with one field per line, for a screen that is too narrow for the table of faults. details
 // are the cells that follow the description.
-func (c *call) renderFaultBlock(f node.FaultState, details []cell) string {
+func (c *call) renderFaultBlock(f fault.ActiveFault, details []cell) string {
 	rows := [][]string{{"FAULT", spelling.Printable(f.What)}}
 	command, _, _ := strings.Cut(f.What, " ")
 	switch {
@@ -36,7 +35,7 @@ func (c *call) renderFaultBlock(f node.FaultState, details []cell) string {
 
 // partitionRows describes a partition from its links. It lists the sides or, if messages can get from one to another,
 // the links that are still cut.
-func (c *call) partitionRows(title string, f node.FaultState) [][]string {
+func (c *call) partitionRows(title string, f fault.ActiveFault) [][]string {
 	if f.Keep {
 		title += " " + fault.KeepOption
 	}

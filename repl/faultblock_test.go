@@ -8,7 +8,6 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 
-	"parking/node"
 	"parking/node/lab/fault"
 )
 
@@ -71,7 +70,7 @@ func TestFaultsWithLongestNames(t *testing.T) {
 // Through the Go API, any set of cuts can be labelled a partition. If they don't split the nodes into sides, "faults"
 // must list the individual cuts.
 func TestOneWayCutHasNoSides(t *testing.T) {
-	var f node.FaultState
+	var f fault.ActiveFault
 	f.Links = map[fault.Link]fault.Effect{{From: "a", To: "b"}: {Cut: true}}
 
 	got := slices.Concat(new(call).partitionRows("partition", f)...)

@@ -60,7 +60,7 @@ func injectLinkFault(c *call) (answer, error) {
 	return c.answerFault(unreached, err, "%s", what)
 }
 
-func affectsAny(faults []node.FaultState, links []fault.Link) bool {
+func affectsAny(faults []fault.ActiveFault, links []fault.Link) bool {
 	for _, f := range faults {
 		for _, l := range links {
 			if _, ok := f.Links[l]; ok {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"parking/lot"
-	"parking/node"
 	"parking/node/lab/fault"
 )
 
@@ -49,7 +48,7 @@ func partitionNodes(c *call) (answer, error) {
 
 // splitSides divides each side of a partition into its connected components under the active faults, for the command's
 // answer only. Two nodes are adjacent if neither direction of their link is blocked.
-func splitSides(sides [][]string, faults []node.FaultState) (parts [][]string) {
+func splitSides(sides [][]string, faults []fault.ActiveFault) (parts [][]string) {
 	stopped := make(map[fault.Link]bool)
 	for _, f := range faults {
 		for l, e := range f.Links {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"parking/lot"
-	"parking/node"
 )
 
 // heapMeter is a writer that discards its input and samples the heap size every 512 KiB.
@@ -40,9 +39,9 @@ func TestReadHoldsOneRowAtATime(t *testing.T) {
 		larry := l.start("larry")
 		const vehicles, batch = 40_000, 1000
 		for i := 0; i < vehicles; i += batch {
-			var moves []node.Movement
+			var moves []lot.Movement
 			for j := range batch {
-				moves = append(moves, node.Movement{Plate: lot.Plate(fmt.Sprint("P", i+j)), Gate: 1})
+				moves = append(moves, lot.Movement{Plate: lot.Plate(fmt.Sprint("P", i+j)), Gate: 1})
 			}
 			if _, err := larry.node.Track(t.Context(), moves...); err != nil {
 				t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node"
 	"parking/node/core/peer"
 	"parking/node/lab/fault"
 	"parking/node/member"
@@ -235,7 +234,7 @@ func (s *sim) checkLists() {
 	}
 }
 
-func describeListed(f node.FaultState) string {
+func describeListed(f fault.ActiveFault) string {
 	if f.Node != "" {
 		return f.What + " on " + f.On[0]
 	}

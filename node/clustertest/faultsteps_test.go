@@ -69,7 +69,7 @@ func (s *sim) inject(at, text string, links map[fault.Link]fault.Effect) {
 	}
 	unplugged := s.missedCommand(at, text, func(ctx context.Context, n *testNode) error {
 		if isKept {
-			ctx = node.WithKeep(ctx)
+			ctx = fault.WithKeep(ctx)
 		}
 		_, err := n.Inject(ctx, text, links)
 		return err

@@ -85,7 +85,7 @@ func TestJoinUnderKeptDelay(t *testing.T) {
 			l.configure = func(c *node.Config) { c.Profile = profile }
 			ann, both := l.cluster("ann", "ben")[0], []string{"ann", "ben"}
 			mustEnter(t, ann, "ONE")
-			_, err := ann.Inject(node.WithKeep(t.Context()), "delay", linksBetween(both, both, fault.Effect{Delay: delay}))
+			_, err := ann.Inject(fault.WithKeep(t.Context()), "delay", linksBetween(both, both, fault.Effect{Delay: delay}))
 			l.must(err)
 			l.crash("ben")
 			ben := l.start("ben")
@@ -197,7 +197,7 @@ func TestStrangerAfterHeal(t *testing.T) {
 func TestHealAfterMoveBehindCut(t *testing.T) {
 	inClass(t, func(t *testing.T, l *lab) {
 		larry := l.get("larry")
-		_, err := larry.Partition(node.WithKeep(t.Context()), [][]string{{"larry"}, {"gary", "harry"}}, "partition")
+		_, err := larry.Partition(fault.WithKeep(t.Context()), [][]string{{"larry"}, {"gary", "harry"}}, "partition")
 		l.must(err)
 		l.leave("harry")
 		harry := l.atLaptop(3, "harry", 1)

@@ -30,7 +30,7 @@ func TestInvalidWritesAreRefused(t *testing.T) {
 			"a gate's entry with a line end": {func() error { return larry.Enter(ctx, 1, "x\ny") }, lot.Usage},
 			"a gate's exit without a plate":  {func() error { return larry.Exit(ctx, 1, "") }, lot.Usage},
 			"one of several movements": {func() error {
-				_, err := larry.Track(ctx, node.Movement{Plate: "A", Gate: 1}, node.Movement{Plate: "x\ny", Gate: 1})
+				_, err := larry.Track(ctx, lot.Movement{Plate: "A", Gate: 1}, lot.Movement{Plate: "x\ny", Gate: 1})
 				return err
 			}, lot.Usage},
 			"gates beyond the most":     {func() error { return larry.SetGates(ctx, lot.MaxGates+1) }, lot.Range},

@@ -8,12 +8,14 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/cluster"
+	"parking/node/lab/fault"
 	"parking/node/lab/testkit"
 )
 
 func (l *lab) partitionKept(at *testNode, side ...string) {
 	l.t.Helper()
-	if unreached, err := at.Partition(node.WithKeep(l.t.Context()), [][]string{side}, "partition --keep"); err != nil || len(unreached) > 0 {
+	if unreached, err := at.Partition(fault.WithKeep(l.t.Context()), [][]string{side}, "partition --keep"); err != nil || len(unreached) > 0 {
 		l.t.Fatal(err, unreached)
 	}
 }
@@ -22,12 +24,12 @@ func (l *lab) partitionKept(at *testNode, side ...string) {
 // directory.
 type sortedDirectory struct{ directory }
 
-func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
+func (d sortedDirectory) Neighbours() (all []cluster.Neighbour, err error) {
 	testkit.Poll(time.Second, func() bool {
 		all, err = d.directory.Neighbours()
 		return len(all) == 2
 	})
-	slices.SortFunc(all, func(a, b node.Neighbour) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b cluster.Neighbour) int { return strings.Compare(a.Name, b.Name) })
 	return all, err
 }
 

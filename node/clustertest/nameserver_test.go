@@ -21,7 +21,7 @@ import (
 
 // hostNode is a node on the real network.
 type hostNode struct {
-	*node.Node
+	node.Internals
 	port int
 	done chan error
 
@@ -48,7 +48,7 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &hostNode{Node: n, port: port, done: make(chan error, 1)}
+	h := &hostNode{Internals: n.Internals(), port: port, done: make(chan error, 1)}
 	ctx, stop := context.WithCancel(context.Background())
 	sub, ended := n.Subscribe(), make(chan struct{})
 	go func() {

@@ -11,6 +11,7 @@ import (
 	"parking/node"
 	"parking/node/core/join"
 	"parking/node/disk"
+	"parking/node/lab/fault"
 	"parking/node/lab/simcluster"
 	"parking/node/member"
 )
@@ -109,7 +110,7 @@ func TestNameOutlivesTombstone(t *testing.T) {
 func TestKeptFaultKeepsName(t *testing.T) {
 	needsLongWithoutRace(t, "lets many minutes pass")
 	inClass(t, func(t *testing.T, l *lab) {
-		_, err := l.get("larry").Partition(node.WithKeep(t.Context()), [][]string{{"larry", "gary"}, {"harry"}}, "partition")
+		_, err := l.get("larry").Partition(fault.WithKeep(t.Context()), [][]string{{"larry", "gary"}, {"harry"}}, "partition")
 		l.must(err)
 		l.leave("harry")
 		time.Sleep(11 * time.Minute)

@@ -23,7 +23,7 @@ func TestNodesOnRealNetwork(t *testing.T) {
 	needsRealNetwork(t)
 	ignore := goleak.IgnoreCurrent()
 	type running struct {
-		*node.Node
+		node.Internals
 		network member.Transport
 		stop    context.CancelFunc
 		done    chan error
@@ -42,7 +42,7 @@ func TestNodesOnRealNetwork(t *testing.T) {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
-		r := &running{n, network, cancel, make(chan error, 1)}
+		r := &running{n.Internals(), network, cancel, make(chan error, 1)}
 		go func() { r.done <- n.Run(ctx) }()
 		select {
 		case <-n.Ready():

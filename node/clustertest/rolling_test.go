@@ -171,13 +171,13 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 	if ready, why := n.Readiness(); ready || why != "starting" {
 		t.Errorf("a node that has not run reports %v %q", ready, why)
 	}
-	if err := n.Alive(t.Context()); err != nil {
+	if err := n.Internals().Alive(t.Context()); err != nil {
 		t.Error(err)
 	}
 	release, held, let := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(let)
-		(&testNode{Node: n}).WithLedgerLocked(func() {
+		(&testNode{Internals: n.Internals()}).WithLedgerLocked(func() {
 			close(held)
 			<-release
 		})
@@ -186,7 +186,7 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 	ask := func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		return n.Alive(ctx)
+		return n.Internals().Alive(ctx)
 	}
 	isStuck := func(err error) bool { return err != nil && strings.Contains(err.Error(), "no answer from the replica") }
 	// On a busy machine, the first checks may time out before they even reach the replica.
@@ -203,7 +203,7 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 	}
 	close(release)
 	<-let
-	if err := n.Alive(t.Context()); err != nil {
+	if err := n.Internals().Alive(t.Context()); err != nil {
 		t.Errorf("let go: %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/core/cluster"
 	"parking/node/lab/simcluster"
 )
 
@@ -105,7 +106,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		// A new node must be able to join even if the directory also lists a node with a different cookie.
 		l.start("loner", func(c *node.Config) { c.Keys = simcluster.KeysOf("x"); c.Directory = nil })
 		l.mu.Lock()
-		l.listed = append(l.listed, node.Neighbour{Name: "loner", Addr: l.nodes["loner"].Addr()})
+		l.listed = append(l.listed, cluster.Neighbour{Name: "loner", Addr: l.nodes["loner"].Addr()})
 		l.mu.Unlock()
 		l.start("barry")
 		time.Sleep(3 * time.Second)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node"
 	"parking/node/lab/testkit"
@@ -22,11 +23,11 @@ func TestJoinerReceivesFullState(t *testing.T) {
 			t.Fatal(err)
 		}
 		for first := 0; first < crdt.DefaultLog; first += 1000 { // about twice as many changes as the log holds
-			var moves []node.Movement
+			var moves []lot.Movement
 			for i := range 1000 {
-				moves = append(moves, node.Movement{Plate: plate(first + i), Gate: 1})
+				moves = append(moves, lot.Movement{Plate: plate(first + i), Gate: 1})
 				if first >= stay {
-					moves = append(moves, node.Movement{Plate: plate(first + i), Gate: 1, Out: true})
+					moves = append(moves, lot.Movement{Plate: plate(first + i), Gate: 1, Out: true})
 				}
 			}
 			if _, err := larry.Track(t.Context(), moves...); err != nil {
@@ -57,11 +58,11 @@ func TestJoinerReceivesFullState(t *testing.T) {
 func TestJoinerReceivesStateOnce(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry", "curly")
-		moves := make([]node.Movement, 1000)
+		moves := make([]lot.Movement, 1000)
 		const stay = 140_000 // more than the log holds
 		for n := 0; n < stay; n += len(moves) {
 			for i := range moves {
-				moves[i] = node.Movement{Plate: plate(n + i), Gate: 1}
+				moves[i] = lot.Movement{Plate: plate(n + i), Gate: 1}
 			}
 			if _, err := nodes[0].Track(t.Context(), moves...); err != nil {
 				t.Fatal(err)
@@ -119,9 +120,9 @@ func TestJoinUnderLoad(t *testing.T) {
 		}
 		written := 0
 		write := func(n int) {
-			moves := make([]node.Movement, n)
+			moves := make([]lot.Movement, n)
 			for i := range moves {
-				moves[i] = node.Movement{Plate: plate(written + i), Gate: 1}
+				moves[i] = lot.Movement{Plate: plate(written + i), Gate: 1}
 			}
 			if _, err := larry.Track(t.Context(), moves...); err != nil {
 				t.Fatal(err)
@@ -205,9 +206,9 @@ func (l *lab) largeLot(stay int) time.Duration {
 		l.t.Fatal(err)
 	}
 	for n := range stay {
-		moves := []node.Movement{{Plate: plate(n), Gate: 1}}
+		moves := []lot.Movement{{Plate: plate(n), Gate: 1}}
 		if n < stay/2+1024 {
-			moves = append(moves, node.Movement{Plate: "GUEST", Gate: 1}, node.Movement{Plate: "GUEST", Gate: 1, Out: true})
+			moves = append(moves, lot.Movement{Plate: "GUEST", Gate: 1}, lot.Movement{Plate: "GUEST", Gate: 1, Out: true})
 		}
 		if _, err := larry.Track(l.t.Context(), moves...); err != nil {
 			l.t.Fatal(err)

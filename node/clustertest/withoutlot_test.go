@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/core/cluster"
 	"parking/node/disk"
+	"parking/node/lab/fault"
 	"parking/node/member"
 )
 
@@ -76,10 +78,10 @@ func TestSilentNeighbourMayHaveLot(t *testing.T) {
 // withMore is a directory that lists extra neighbours last, until they die.
 type withMore struct {
 	directory
-	more []node.Neighbour
+	more []cluster.Neighbour
 }
 
-func (d withMore) Neighbours() ([]node.Neighbour, error) {
+func (d withMore) Neighbours() ([]cluster.Neighbour, error) {
 	all, err := d.directory.Neighbours()
 	d.l.mu.Lock()
 	defer d.l.mu.Unlock()
@@ -181,7 +183,7 @@ func (r rejecting) DialAddressTimeout(a member.Address, timeout time.Duration) (
 func TestNeighbourThatRejectsConnections(t *testing.T) {
 	needsLongWithoutRace(t, "lets an hour pass")
 	inLab(t, func(t *testing.T, l *lab) {
-		l.listed = []node.Neighbour{{Name: "ann", Addr: addrs(7999, 1)[0], PID: 7999, Incarnation: 1}}
+		l.listed = []cluster.Neighbour{{Name: "ann", Addr: addrs(7999, 1)[0], PID: 7999, Incarnation: 1}}
 		ben := l.start("ben")
 		time.Sleep(61 * time.Minute)
 		ben.wantAwaits(t, "which ann may have")
@@ -216,7 +218,7 @@ func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")
 		mustEnter(t, all[0], "ONE")
-		_, err := all[0].Partition(node.WithKeep(t.Context()), [][]string{{"ann"}, {"ben"}, {"cay"}}, "partition --keep")
+		_, err := all[0].Partition(fault.WithKeep(t.Context()), [][]string{{"ann"}, {"ben"}, {"cay"}}, "partition --keep")
 		l.must(err)
 		l.vanish(all[2])
 		l.crash("ben")

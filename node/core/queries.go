@@ -12,9 +12,7 @@ import (
 	"parking/node/event"
 )
 
-// Changed returns a channel that is closed on the next change to the lot, the gates or the membership. Call it
-// before checking a condition, so that no change is missed; that works before Ready, too. Also select on [Node.Done],
-// since the node doesn't signal its own leave, and never changes afterwards.
+// Changed returns a channel that is closed on the next change to the lot, the gates or the membership.
 func (n *Node) Changed() <-chan struct{} { return n.Bus.Changed.Next() }
 
 // Events returns the node's event bus. Attach listeners before calling [Node.Run], or they may miss events.
@@ -23,8 +21,7 @@ func (n *Node) Events() *event.Bus { return n.Bus }
 // Gates returns the lot's number of gates, or the configured number if the lot has no settings yet.
 func (n *Node) Gates() int { return cmp.Or(n.Replica.Gates(), n.cfg.Gates.Value) }
 
-// Spaces returns the lot's capacity and occupancy according to the local replica. Like [Node.Read], it may be called at
-// any time.
+// Spaces returns the lot's capacity and occupancy according to the local replica.
 func (n *Node) Spaces() lot.Spaces { return n.withDefaultTotal(n.Replica.Spaces()) }
 
 // withDefaultTotal fills in the configured capacity if the lot has no settings yet.
@@ -33,8 +30,7 @@ func (n *Node) withDefaultTotal(s lot.Spaces) lot.Spaces {
 	return s
 }
 
-// Read returns a snapshot of the local replica, which may be stale. It never waits for other nodes. Before Ready the
-// lot may be empty or incomplete, and after Done it stays as the node last saw it.
+// Read returns a snapshot of the local replica, which may be stale.
 func (n *Node) Read() replica.Reading {
 	r := n.Replica.Read()
 	r.Ledger = n.Ledger.Kind()
@@ -42,12 +38,10 @@ func (n *Node) Read() replica.Reading {
 	return r
 }
 
-// Vehicle looks up a plate in the local replica and reports whether the vehicle is in the lot. Like [Node.Read], it may
-// be called at any time.
+// Vehicle looks up a plate in the local replica and reports whether the vehicle is in the lot.
 func (n *Node) Vehicle(p lot.Plate) (lot.Vehicle, bool) { return n.Replica.Vehicle(p) }
 
-// GateStates returns the states of all gates, sorted by gate. It returns nil before Ready, and the last known states
-// after Done.
+// GateStates returns the states of all gates, sorted by gate, or nil before Ready.
 func (n *Node) GateStates() []gates.State {
 	if !n.Life.IsReady() {
 		return nil
@@ -68,8 +62,7 @@ func (n *Node) Rebalance(ctx context.Context) (moved int, err error) {
 	return n.Controller.Rebalance(ctx)
 }
 
-// Members returns the known members sorted by name, including those that recently failed or left. It returns nil
-// before Ready, and the last known members after Done.
+// Members returns the known members sorted by name, including those that have failed or left, or nil before Ready.
 func (n *Node) Members() []cluster.Member {
 	if !n.Life.IsReady() {
 		return nil
@@ -77,12 +70,10 @@ func (n *Node) Members() []cluster.Member {
 	return slices.Clone(n.View.All())
 }
 
-// Ready returns a channel that is closed once the node has joined any peers that it found and tried to fetch their
-// state. It is never closed if startup fails, so select on [Node.Done] too. It stays closed after the node stops.
+// Ready returns a channel that is closed once the node has joined any peers that it found and tried to fetch their state.
 func (n *Node) Ready() <-chan struct{} { return n.Life.Ready() }
 
-// Done returns a channel that is closed when Run has nothing left to do, even after a failed start. By then the node has
-// released its port and, unless Run failed, synced its data, so the program may exit.
+// Done returns a channel that is closed when Run has nothing left to do, even after a failed start.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
 // Name returns the node's name, which is unique within the cluster.
@@ -91,8 +82,7 @@ func (n *Node) Name() string { return n.Self.Node }
 // Cluster returns the cluster's name.
 func (n *Node) Cluster() string { return n.cfg.Cluster }
 
-// Addr returns the HOST:PORT address at which other nodes can join this one, or "" before Ready. After Done it
-// returns the address that the node had.
+// Addr returns the HOST:PORT address at which other nodes can join this one, or "" before Ready.
 func (n *Node) Addr() string {
 	if !n.Life.IsReady() {
 		return ""

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kballard/go-shellquote"
 
-	"parking/node"
+	"parking/node/core/cluster"
 	"parking/node/core/wait"
 	"parking/node/discover"
 	"parking/repl/settings"
@@ -95,7 +95,7 @@ func (d *directory) Accept(fingerprints, retired []string) error {
 
 // Neighbours returns the other local nodes in this cluster. It reports each node with a different cluster name or cookie
 // once, and returns an error if this node's cookie has been rotated out.
-func (d *directory) Neighbours() (out []node.Neighbour, err error) {
+func (d *directory) Neighbours() (out []cluster.Neighbour, err error) {
 	entries, err := discover.List(d.path)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -132,8 +132,8 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	return out, err
 }
 
-func neighbourOf(e discover.LiveNode) node.Neighbour {
-	return node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger}
+func neighbourOf(e discover.LiveNode) cluster.Neighbour {
+	return cluster.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger}
 }
 
 // noteForeignNode reports a local node with a different cluster name or cookie. If this node is about to start its own

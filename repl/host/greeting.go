@@ -19,13 +19,13 @@ import (
 // GreetingText returns the startup banner, which lists the node, its peers and the gates. On a terminal it also suggests
 // what to do next.
 func GreetingText(h *Node, s *settings.Settings) string {
-	n := h.Node
+	n := h.Internals
 	width := 0
 	if s.Interactive() {
 		width, _ = console.WindowSize()
 	}
 	lines := []string{repl.Line(width, "parking "+h.Version, n.Name()+" "+n.Addr(), "cluster "+n.Cluster(), "ledger "+n.LedgerKind())}
-	joined := OtherMembers(n)
+	joined := OtherMembers(h.Node)
 	if len(joined) > 0 {
 		lines = append(lines, "joined "+abbreviateNames(joined))
 	}

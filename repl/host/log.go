@@ -54,10 +54,10 @@ func LogEvents(log *slog.Logger, events *node.Subscription) {
 
 // LogReadiness logs that n accepts commands. If /readyz is still failing, it includes the reason, and then blocks until
 // it can log that the probe passes or ctx is done.
-func LogReadiness(ctx context.Context, log *slog.Logger, n *node.Node) {
+func LogReadiness(ctx context.Context, log *slog.Logger, n node.Internals) {
 	attrs := []any{"addr", n.Addr()}
 	// A cluster's first node omits the gates here, because it logs them next anyway.
-	if joined := OtherMembers(n); len(joined) > 0 {
+	if joined := OtherMembers(n.Node); len(joined) > 0 {
 		attrs = append(attrs, "joined", joined, "gates", repl.GatesLine(n))
 	}
 	isReady, why := n.Readiness()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/core/cluster"
 	"parking/node/discover"
 )
 
@@ -35,7 +36,7 @@ func (d *directory) ClusterID() string {
 }
 
 // Everyone lets package fault find a stopped member that has missed a cookie rotation.
-func (d *directory) Everyone() (all []node.Neighbour) {
+func (d *directory) Everyone() (all []cluster.Neighbour) {
 	entries, _ := discover.List(d.path) // Neighbours reports the error
 	for _, e := range entries {
 		all = append(all, neighbourOf(e))

@@ -67,7 +67,7 @@ func (h *Node) writeRescue() (path string, err error) {
 
 	hash := sha256.New()
 	w := bufio.NewWriterSize(io.MultiWriter(f, hash), 64<<10)
-	if err := cmp.Or(repl.WriteLot(w, h.Node), w.Flush(), f.Sync(), f.Close()); err != nil {
+	if err := cmp.Or(repl.WriteLot(w, h.Internals), w.Flush(), f.Sync(), f.Close()); err != nil {
 		return "", err
 	}
 	path = filepath.Join(dir, fmt.Sprintf("%s-%.6x.json", h.Cluster(), hash.Sum(nil)))

@@ -14,6 +14,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/cluster"
 	"parking/node/core/wait"
 	"parking/node/member"
 	"parking/repl"
@@ -95,7 +96,7 @@ func (h *Node) stopNeighbour(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(neighbours, func(n node.Neighbour) bool { return n.Name == name })
+		i := slices.IndexFunc(neighbours, func(n cluster.Neighbour) bool { return n.Name == name })
 		if i < 0 {
 			return nil
 		}

@@ -52,7 +52,7 @@ func (h *Node) listenPage(ctx context.Context) error {
 		dir: h.directory.path,
 		id:  h.directory.id,
 		newServer: func(l net.Listener, key string) *PageServer {
-			p := newPageServer(l, h.Address.ip, h.Node, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
+			p := newPageServer(l, h.Address.ip, h.Internals, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
 			p.CanRestart = h.isInLab
 			return p
 		},

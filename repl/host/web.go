@@ -41,7 +41,7 @@ func (h *Node) listenMetrics(note func(string)) error {
 	if err != nil {
 		return err
 	}
-	metrics, err := telemetry.New(h.Node, h.VersionAndCommit(), h.log)
+	metrics, err := telemetry.New(h.Internals, h.VersionAndCommit(), h.log)
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}

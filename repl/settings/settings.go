@@ -21,6 +21,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/join"
 	"parking/node/discover/dns"
 	"parking/repl"
 )
@@ -46,7 +47,7 @@ type Settings struct {
 	MetricsAddr netip.AddrPort // zero if --metrics is off
 	UIAddr      netip.AddrPort // zero if --ui is off
 	JoinLocal   bool           // discover other nodes on this machine
-	Seeds       node.Seeds     // nil unless --discover is dns:NAME
+	Seeds       join.Seeds     // nil unless --discover is dns:NAME
 
 	// FirstCommand is closed once a script has a command to run. It is nil unless the commands come from -c, -f or
 	// redirected input.

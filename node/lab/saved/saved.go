@@ -185,3 +185,11 @@ func Changes(store *replica.Store, author lot.Host, after uint64) (changes []lot
 	})
 	return changes
 }
+
+// A LoadResult summarises what a node did with a saved lot.
+type LoadResult struct {
+	Loaded  int // vehicles added
+	Present int // vehicles not added; unless loading failed, they were already in the lot
+	Dropped int // conflicting entries left out because the Raft ledger can't store them
+	Spaces  lot.Spaces
+}

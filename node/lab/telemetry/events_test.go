@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"parking/lot"
-	"parking/node"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/telemetry"
@@ -211,9 +210,9 @@ func TestEachLibraryMetricIsExported(t *testing.T) {
 // Each field of Gauges except Known must affect only its own Prometheus series. Until the node has joined,
 // parking_ready must be the only gauge.
 func TestEachGaugeIsExported(t *testing.T) {
-	var now node.Gauges
+	var now telemetry.Gauges
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(telemetry.NewGauges(func() node.Gauges { return now }))
+	registry.MustRegister(telemetry.NewGauges(func() telemetry.Gauges { return now }))
 	if got := gather(t, registry); !maps.Equal(got, scrape{"parking_ready": 0}) {
 		t.Errorf("before the node has joined, the gauges are %v", got)
 	}
@@ -221,20 +220,20 @@ func TestEachGaugeIsExported(t *testing.T) {
 		"Ready": "parking_ready", "Gates": "parking_gates", "Digest": "parking_replica_digest", "Here": "parking_gates_here", "Lag": "parking_lag_changes",
 		"Waiting": "parking_queue_depth", "Queued": "parking_queue_depth", "Faults": "parking_faults", "CanWrite": "parking_writable",
 	}
-	check := func(field string, g node.Gauges, want scrape) {
+	check := func(field string, g telemetry.Gauges, want scrape) {
 		t.Helper()
-		now = node.Gauges{Known: true}
+		now = telemetry.Gauges{Known: true}
 		before := gather(t, registry)
 		now, now.Known = g, true
 		if got := gather(t, registry).changes(before); !maps.Equal(got, want) {
 			t.Errorf("the field %s changes %v, want %v", field, got, want)
 		}
 	}
-	for f, value := range reflect.ValueOf(node.Gauges{}).Fields() {
+	for f, value := range reflect.ValueOf(telemetry.Gauges{}).Fields() {
 		if f.Name == "Known" || value.Kind() == reflect.Struct || value.Kind() == reflect.Map {
 			continue
 		}
-		var g node.Gauges
+		var g telemetry.Gauges
 		field, want := reflect.ValueOf(&g).Elem().FieldByName(f.Name), 12.
 		switch value.Kind() {
 		case reflect.Bool:
@@ -247,11 +246,11 @@ func TestEachGaugeIsExported(t *testing.T) {
 		}
 		check(f.Name, g, scrape{series[f.Name]: want})
 	}
-	check("Spaces", node.Gauges{Spaces: lot.Spaces{Total: 5, Taken: 7}}, scrape{"parking_spaces": 5, "parking_vehicles": 7})
-	check("Sent", node.Gauges{Sent: member.Traffic{Packets: 1, Gossip: 2, Streams: 3}}, scrape{
+	check("Spaces", telemetry.Gauges{Spaces: lot.Spaces{Total: 5, Taken: 7}}, scrape{"parking_spaces": 5, "parking_vehicles": 7})
+	check("Sent", telemetry.Gauges{Sent: member.Traffic{Packets: 1, Gossip: 2, Streams: 3}}, scrape{
 		`parking_sent_bytes_total{by="packets"}`: 1, `parking_sent_bytes_total{by="gossip"}`: 2, `parking_sent_bytes_total{by="peer"}`: 3,
 	})
-	for _, status := range node.Statuses() {
-		check(status, node.Gauges{Members: map[string]int{status: 12}}, scrape{`parking_members{state="` + status + `"}`: 12})
+	for _, status := range telemetry.Statuses {
+		check(string(status), telemetry.Gauges{Members: map[member.Status]int{status: 12}}, scrape{`parking_members{state="` + string(status) + `"}`: 12})
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-
-	"parking/node"
 )
 
 func (t *Telemetry) Gatherer() prometheus.Gatherer { return t.registry }
@@ -21,4 +19,7 @@ func NewSink(f promauto.Factory) (s metrics.MetricSink, paths [][4]string) {
 	return all, paths
 }
 
-func NewGauges(read func() node.Gauges) prometheus.Collector { return gauges{read} }
+func NewGauges(read func() Gauges) prometheus.Collector { return gauges{read} }
+
+// Statuses lists the keys of Gauges.Members.
+var Statuses = statuses

@@ -19,7 +19,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 type meteredNode struct {
-	*node.Node
+	node.Internals
 	*telemetry.Telemetry
 }
 
@@ -29,11 +29,11 @@ func newMeteredNode(t *testing.T, cfg node.Config) *meteredNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	metrics, err := telemetry.New(n, "1", slog.New(slog.DiscardHandler))
+	metrics, err := telemetry.New(n.Internals(), "1", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &meteredNode{n, metrics}
+	return &meteredNode{n.Internals(), metrics}
 }
 
 type options struct {

@@ -36,7 +36,7 @@ type Telemetry struct {
 //
 // Serf and memberlist report to a process-wide sink. If several nodes share a process, the most recent Telemetry gets
 // those metrics for all of them.
-func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
+func New(n node.Internals, version string, log *slog.Logger) (*Telemetry, error) {
 	t := &Telemetry{registry: prometheus.NewRegistry(), log: log}
 	registerer := prometheus.WrapRegistererWith(prometheus.Labels{"cluster": n.Cluster()}, t.registry)
 	factory := promauto.With(registerer)
@@ -45,7 +45,7 @@ func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 		Help: "Always 1. The labels have the version of the program and the name of the node." + compareViews,
 	}, []string{"version", "goversion", "name"})
 	buildInfo.WithLabelValues(version, runtime.Version(), n.Name()).Set(1)
-	registerer.MustRegister(gauges{n.Gauges})
+	registerer.MustRegister(gauges{func() Gauges { return ReadGauges(n) }})
 	countEvents(n.Events(), factory)
 	if err := installSink(factory); err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (t *Telemetry) Handler() http.Handler {
 }
 
 // gauges is a collector that takes one snapshot of the node per scrape.
-type gauges struct{ read func() node.Gauges }
+type gauges struct{ read func() Gauges }
 
 // Describe sends nothing, which makes this an unchecked collector: its metrics are validated at scrape time.
 func (c gauges) Describe(chan<- *prometheus.Desc) {}
@@ -112,8 +112,8 @@ func (c gauges) Collect(ch chan<- prometheus.Metric) {
 	members := prometheus.NewDesc("parking_members",
 		"Nodes that this node knows, including itself, by state. It forgets nodes that have failed or left after a while."+compareViews,
 		[]string{"state"}, nil)
-	for _, state := range node.Statuses() {
-		ch <- prometheus.MustNewConstMetric(members, prometheus.GaugeValue, float64(snapshot.Members[state]), state)
+	for _, state := range statuses {
+		ch <- prometheus.MustNewConstMetric(members, prometheus.GaugeValue, float64(snapshot.Members[state]), string(state))
 	}
 	sent := prometheus.NewDesc("parking_sent_bytes_total",
 		"Bytes that this node has sent to others, after encryption: UDP packets of Serf (packets), TCP streams of Serf (gossip), "+

@@ -75,7 +75,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 		settle()
 		_, err := gary.TrackExit(ctx, plate(0), 0)
 		must(err)
-		_, err = harry.Track(ctx, node.Movement{Plate: plate(1), Out: true}, node.Movement{Plate: plate(2), Out: true}, node.Movement{Plate: plate(10), Gate: 2})
+		_, err = harry.Track(ctx, lot.Movement{Plate: plate(1), Out: true}, lot.Movement{Plate: plate(2), Out: true}, lot.Movement{Plate: plate(10), Gate: 2})
 		must(err)
 		settle()
 		must(harry.Enter(ctx, 1, plate(11))) // forwarded to larry, which runs all gates

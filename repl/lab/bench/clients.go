@@ -8,7 +8,7 @@ import (
 	"connectrpc.com/connect/v2"
 	"golang.org/x/sync/errgroup"
 
-	"parking/node"
+	"parking/lot"
 	"parking/repl/lab/bench/wire"
 )
 
@@ -61,14 +61,14 @@ func runClient(ctx context.Context, end time.Time, limit int, request func() err
 }
 
 // recordNextMovement records next and flips its direction for the following call.
-func (s *server) recordNextMovement(ctx context.Context, next *node.Movement) error {
+func (s *server) recordNextMovement(ctx context.Context, next *lot.Movement) error {
 	_, err := s.node.Track(ctx, *next)
 	next.Out = !next.Out
 	return err
 }
 
 // readVehicle does the work of "read PLATE" and discards the result.
-func (s *server) readVehicle(ctx context.Context, m *node.Movement) error {
+func (s *server) readVehicle(ctx context.Context, m *lot.Movement) error {
 	err := s.node.CatchUp(ctx)
 	s.node.Vehicle(m.Plate)
 	return err

@@ -27,6 +27,7 @@ import (
 
 	"parking/node"
 	"parking/node/cookie"
+	view "parking/node/core/cluster"
 	"parking/node/discover"
 	"parking/node/lab/testkit"
 	status "parking/node/member"
@@ -95,9 +96,9 @@ func runNode(args []string) error {
 	if err != nil {
 		return err
 	}
-	path, service := Handler(n, "test")
+	path, service := Handler(n.Internals(), "test")
 	server := &attach.Server{
-		Session: &repl.Engine{Node: n}, Node: *name, Cluster: *cluster, Die: func() { os.Exit(137) },
+		Session: &repl.Engine{Node: n.Internals()}, Node: *name, Cluster: *cluster, Die: func() { os.Exit(137) },
 		Services: map[string]http.Handler{path: service},
 	}
 	group, life := errgroup.WithContext(ctx)
@@ -114,11 +115,11 @@ type directory struct {
 
 func (*directory) Accept(_, _ []string) error { return nil }
 
-func (d *directory) Neighbours() (out []node.Neighbour, err error) {
+func (d *directory) Neighbours() (out []view.Neighbour, err error) {
 	all, err := discover.List(d.dir)
 	for _, e := range all {
 		if e.Name != d.name {
-			out = append(out, node.Neighbour{Name: e.Name, Addr: e.Addr})
+			out = append(out, view.Neighbour{Name: e.Name, Addr: e.Addr})
 		}
 	}
 	return out, err

@@ -24,7 +24,7 @@ const maxBatch = 1 << 14
 
 // Handler returns n's benchmark service and the path to mount it on. It subscribes to n's events for good, so that
 // failovers are timestamped when they happen rather than when the driver next polls.
-func Handler(n *node.Node, version string) (path string, h http.Handler) {
+func Handler(n node.Internals, version string) (path string, h http.Handler) {
 	s := &server{node: n, version: version}
 	settle := func() { s.settled.Store(time.Now().UnixNano()) }
 	settleGates := func() {
@@ -48,7 +48,7 @@ func Handler(n *node.Node, version string) (path string, h http.Handler) {
 
 // server implements the Bench service. The RPCs are documented in bench.proto.
 type server struct {
-	node         *node.Node
+	node         node.Internals
 	version      string
 	alive        atomic.Int64 // live member count
 	settled      atomic.Int64 // last change to alive or the gates, in Unix nanoseconds
@@ -56,9 +56,9 @@ type server struct {
 }
 
 // newEntry builds the entry for a plate number, assigning gates round-robin.
-func (s *server) newEntry(prefix string, number uint64) node.Movement {
+func (s *server) newEntry(prefix string, number uint64) lot.Movement {
 	gates := uint64(max(1, s.node.Gates()))
-	return node.Movement{Plate: formatPlate(prefix, number), Gate: lot.GateID(1 + number%gates)}
+	return lot.Movement{Plate: formatPlate(prefix, number), Gate: lot.GateID(1 + number%gates)}
 }
 
 // checkPlates rejects a range that is longer than maxCount or could overflow a plate's six digits.
@@ -73,7 +73,7 @@ func (s *server) Load(ctx context.Context, m *wire.LoadRequest) (*wire.LoadReply
 	if err := checkPlates(m.GetFirst(), m.GetCount(), maxBatch); err != nil {
 		return nil, err
 	}
-	moves := make([]node.Movement, 0, m.GetCount())
+	moves := make([]lot.Movement, 0, m.GetCount())
 	for i := range uint64(m.GetCount()) {
 		move := s.newEntry(m.GetPrefix(), m.GetFirst()+i)
 		move.Out = m.GetOut()

@@ -137,7 +137,7 @@ func runRandomStep(t *testing.T, r *rand.Rand, p *process, names []string) {
 	ctx := t.Context()
 	keep := pick(r, "", "", " --keep")
 	if keep != "" {
-		ctx = node.WithKeep(ctx)
+		ctx = fault.WithKeep(ctx)
 	}
 	description := pick(r, "rack failure", "partition east | west", "isolate the minority", "the switch stood still", "heal")
 
