@@ -15,8 +15,8 @@ import (
 	"parking/node/cookie"
 	"parking/node/core"
 	"parking/node/disk"
-	"parking/node/lab/simcluster"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // A stubTransport records whether it has been shut down. It supports only what New needs.
@@ -38,7 +38,7 @@ func (t *stubTransport) Shutdown() error {
 func shortConfig() node.Config {
 	cfg := node.DefaultConfig()
 	cfg.Name = "larry"
-	cfg.Keys = simcluster.Keys()
+	cfg.Keys = machine.Keys()
 	cfg.Network = new(stubTransport)
 	return cfg
 }
@@ -46,7 +46,7 @@ func shortConfig() node.Config {
 func shortCoreConfig() core.Config {
 	cfg := core.DefaultConfig()
 	cfg.Name = "larry"
-	cfg.Keys = simcluster.Keys()
+	cfg.Keys = machine.Keys()
 	cfg.Network = new(stubTransport)
 	return cfg
 }

@@ -16,8 +16,9 @@ import (
 	"parking/node/core"
 	"parking/node/disk"
 	"parking/node/event"
-	"parking/node/lab/simcluster"
 	"parking/node/member"
+	"parking/node/nodetest"
+	"parking/node/nodetest/machine"
 )
 
 func newNode(t *testing.T, cfg node.Config) *node.Node {
@@ -42,10 +43,10 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 	errDisk := errors.New("the disk is on fire")
 	for name, syncErr := range map[string]error{"slow sync": nil, "failed sync": errDisk} {
 		t.Run(name, func(t *testing.T) {
-			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
+			nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
 				var isSlow, isSyncing atomic.Bool
-				cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
-				cfg.Data = &disk.Memory{BeforeSync: func() error {
+				larry := c.Machine().Add("larry", 7001)
+				larry.Config.Data = &disk.Memory{BeforeSync: func() error {
 					if !isSlow.Load() {
 						return nil
 					}
@@ -54,17 +55,15 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 					time.Sleep(time.Second)
 					return syncErr
 				}}
-				larry := newNode(t, cfg)
-				stop, result := c.Launch(larry)
-				c.AwaitReady(larry)
+				larry.Start()
 				time.Sleep(time.Minute) // let the disk syncs from startup finish
 				// Record a change during shutdown, so that the journal's final sync has something to flush.
-				larry.Internals().Events().End.Attach(func(event.End) {
+				larry.Events().End.Attach(func(event.End) {
 					isSlow.Store(true)
-					larry.Internals().Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
+					larry.Replica.Record(t.Context(), lot.Request{Movements: []lot.Movement{{Plate: "LAST", Gate: 1}}})
 				})
 
-				stop()
+				larry.Stop()
 				<-larry.Done()
 				wasSyncing, err := isSyncing.Load(), larry.Err()
 
@@ -74,7 +73,7 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 				if !errors.Is(err, syncErr) {
 					t.Errorf("after Done, Err returned %v, want %v", err, syncErr)
 				}
-				if want := <-result; !errors.Is(err, want) {
+				if want := <-larry.Result; !errors.Is(err, want) {
 					t.Errorf("after Done, Err returned %v, want the result of Run, %v", err, want)
 				}
 			})
@@ -84,15 +83,15 @@ func TestDoneWaitsForLastSync(t *testing.T) {
 
 // When startup fails, subscriptions end before Done is closed. Err must be set by the time they end.
 func TestFailedStartEndsEventsAndClosesDone(t *testing.T) {
-	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
-		cfg.Data = new(disk.Memory)
-		cfg.Join = []string{simcluster.IP + ":7002"}
-		cfg.MustJoin = true
-		larry := newNode(t, cfg)
+	nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+		larry := c.Machine().Add("larry", 7001)
+		larry.Config.Data = new(disk.Memory)
+		larry.Config.Join = []string{machine.IP + ":7002"}
+		larry.Config.MustJoin = true
+		larry.Build()
 		subscription := larry.Subscribe()
 
-		c.Launch(larry)
+		larry.Launch()
 		for events, _ := subscription.Next(t.Context()); events != nil; {
 			events, _ = subscription.Next(t.Context())
 		}
@@ -121,8 +120,8 @@ func TestSecondRunFails(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-				cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
+			nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+				cfg := c.Machine().Add("larry", 7001).Config
 				cfg.Data = new(disk.Memory)
 				n, err := build(cfg)
 				if err != nil {
@@ -201,14 +200,14 @@ func TestCatchUpBeforeRunEndsWithContext(t *testing.T) {
 // CatchUp must go straight to the ledger while the node is still joining. It can't wait for Ready, which one slow
 // member can delay even though the Raft group could already serve the read.
 func TestCatchUpWhileJoining(t *testing.T) {
-	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		_, silent := simcluster.Config(t, c.Net, "gary", 7002)
-		cfg, host := simcluster.Config(t, c.Net, "larry", 7001)
-		c.Net.Cut(host, silent)
-		cfg.Ledger = node.RaftLedger
-		cfg.Join = []string{silent.Addr()}
-		larry := newNode(t, cfg)
-		c.Launch(larry)
+	nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+		m := c.Machine()
+		larry, silent := m.Add("larry", 7001), m.Add("gary", 7002).Host
+		m.Net.Cut(larry.Host, silent)
+		larry.Config.Ledger = node.RaftLedger
+		larry.Config.Join = []string{silent.Addr()}
+		larry.Build()
+		larry.Launch()
 		synctest.Wait()
 		if isClosed(larry.Ready()) {
 			t.Fatal("larry is ready while it dials a silent node, want it to be joining")
@@ -240,32 +239,23 @@ func awaitChange(t *testing.T, n *node.Node, what string, holds func() bool) {
 // Changed must fire when the node becomes ready. Members returns nothing until then, so a caller waiting for the first
 // member would otherwise hang.
 func TestChangedFiresAtReady(t *testing.T) {
-	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		cfg, _ := simcluster.Config(t, c.Net, "larry", 7001)
-		cfg.Ledger = node.RaftLedger
-		larry := newNode(t, cfg)
+	nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+		larry := c.Machine().Add("larry", 7001)
+		larry.Config.Ledger = node.RaftLedger
+		larry.Build()
 
-		c.Launch(larry)
+		larry.Launch()
 
-		awaitChange(t, larry, "a member", func() bool { return len(larry.Members()) > 0 })
+		awaitChange(t, larry.Node, "a member", func() bool { return len(larry.Members()) > 0 })
 	})
 }
 
 // Changed must fire when a local gate starts. Under Raft it also fires when the node's claim to the gate is applied,
 // but that is too early, since the gate isn't running yet.
 func TestChangedFiresWhenLocalGateStarts(t *testing.T) {
-	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) {
-		start := func(name string, port int, join ...string) *node.Node {
-			cfg, _ := simcluster.Config(t, c.Net, name, port)
-			cfg.Ledger = node.RaftLedger
-			cfg.Join = join
-			n := newNode(t, cfg)
-			c.Launch(n)
-			c.AwaitReady(n)
-			return n
-		}
-		larry := start("larry", 7001)
-		gary := start("gary", 7002, larry.Addr())
+	nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+		raft := func(cfg *node.Config) { cfg.Ledger = node.RaftLedger }
+		larry, gary := c.Start("larry", raft), c.Start("gary", raft)
 		time.Sleep(time.Minute) // let the Raft group settle
 		target := gary
 		if slices.Contains(larry.GateStates()[0].Owners, "gary") {

@@ -2,9 +2,7 @@ package repl
 
 import (
 	"os"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -12,9 +10,9 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/core/cluster"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
+	"parking/node/nodetest"
+	"parking/node/nodetest/machine"
 )
 
 func TestMain(m *testing.M) {
@@ -26,12 +24,8 @@ func TestMain(m *testing.M) {
 // To write a test, call withCluster, add nodes with start, and type commands at the terminals it returns.
 // rebalance_test.go is a good one to copy. If canned results from the node will do, use a fakeNode instead.
 type testCluster struct {
-	*simcluster.Cluster
-	t    *testing.T
-	port int // last port assigned; the first node gets 7001
-
-	mu  sync.Mutex
-	dir []cluster.Neighbour
+	*machine.Machine
+	t *testing.T
 }
 
 // withCluster marks the test as parallel and calls f with an empty cluster inside a synctest bubble, whose clock starts
@@ -45,22 +39,8 @@ func withCluster(t *testing.T, f func(t *testing.T, l *testCluster)) {
 // withLoneCluster is like withCluster, but doesn't call t.Parallel.
 func withLoneCluster(t *testing.T, f func(t *testing.T, l *testCluster)) {
 	t.Helper()
-	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) { f(t, &testCluster{Cluster: c, t: t, port: 7000}) })
+	nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) { f(t, &testCluster{c.Machine(), t}) })
 }
-
-// directory is how new nodes discover the cluster. It lists every node that start has returned, even those that have
-// crashed since.
-type directory struct{ l *testCluster }
-
-func (directory) Publish(string, uint64) error { return nil }
-
-func (d directory) Neighbours() ([]cluster.Neighbour, error) {
-	d.l.mu.Lock()
-	defer d.l.mu.Unlock()
-	return slices.Clone(d.l.dir), nil
-}
-
-func (directory) Accept(_, _ []string) error { return nil }
 
 // A terminal runs commands on one node, like a user at its prompt. Commands that the prompt handles itself, such as
 // "save" and "source", need a Shell on top of the Engine.
@@ -76,43 +56,30 @@ type terminal struct {
 // newUnstartedNode returns a node called larry that is never run, and so never becomes ready.
 func newUnstartedNode(t *testing.T) node.Internals {
 	t.Helper()
-	cfg, host := simcluster.Config(t, simnet.New(1, time.Millisecond), "larry", 7001)
-	t.Cleanup(func() { _ = host.Shutdown() })
-	return newNode(t, cfg)
+	p := machine.New(t).Add("larry", 7001)
+	t.Cleanup(func() { _ = p.Host.Shutdown() })
+	p.Config.Page = pageURL
+	p.Build()
+	return p.Internals
 }
 
 // start adds a node and returns its terminal once the node is ready. The optional functions adjust its Config first.
 // Other nodes may not have noticed it yet; to be sure, run "await members N" on them.
 func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal {
 	l.t.Helper()
-	l.port++
-	cfg, host := simcluster.Config(l.t, l.Net, name, l.port)
-	cfg.Directory, cfg.Gossip = directory{l}, 20*time.Millisecond
+	p := l.Add(name, l.NextPort())
+	p.Config.Gossip = 20 * time.Millisecond
+	p.Config.History = nil
+	p.Config.Page = pageURL
 	for _, c := range change {
-		c(&cfg)
+		c(&p.Config)
 	}
-	n := newNode(l.t, cfg)
-	stop, _ := l.Launch(n.Node)
-	l.AwaitReady(n.Node)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.dir = append(l.dir, cluster.Neighbour{Name: name, Addr: n.Addr()})
-	return &terminal{
-		Engine: &Engine{Node: n}, node: n, t: l.t, opt: Options{Format: Table}, host: host,
-		crash: func() { _ = host.Shutdown(); stop() },
-	}
+	p.Start()
+	return &terminal{Engine: &Engine{Node: p.Internals}, node: p.Internals, t: l.t, opt: Options{Format: Table}, host: p.Host, crash: p.Die}
 }
 
-// newNode builds a node. Its live page has a made-up URL, for "ui" to print.
-func newNode(t *testing.T, cfg node.Config) node.Internals {
-	t.Helper()
-	cfg.Page = func() string { return "http://127.0.0.1:4000/ui?key=K" }
-	n, err := node.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return n.Internals()
-}
+// pageURL makes up the address of a live page, for "ui" to print.
+func pageURL() string { return "http://127.0.0.1:4000/ui?key=K" }
 
 func (a *terminal) json() *terminal {
 	b := *a

@@ -9,7 +9,7 @@ import (
 
 	"parking/lot"
 	"parking/node/cookie"
-	"parking/node/lab/simcluster"
+	"parking/node/nodetest/machine"
 )
 
 var fingerprints = regexp.MustCompile(`[0-9a-f]{16}`)
@@ -22,7 +22,7 @@ func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 		if err := os.WriteFile(next, []byte("brand new\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		before, after := simcluster.Keys().Fingerprint(), ""
+		before, after := machine.Keys().Fingerprint(), ""
 		if keys, err := cookie.Derive("brand new"); err == nil {
 			after = keys.Fingerprint()
 		}

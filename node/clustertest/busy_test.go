@@ -72,9 +72,9 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 				inLab(t, func(t *testing.T, l *lab) {
 					writers := l.startWithDefaults(c.size, c.profile)
 					if fault == "loss" {
-						l.net.SetLoss(0.1)
+						l.Net.SetLoss(0.1)
 					} else {
-						l.net.Cut(writers[0].host, writers[1].host)
+						l.Net.Cut(writers[0].Host, writers[1].Host)
 						writers = writers[:1] // so that every change has to go around the cut
 					}
 					latencies := l.writeSteadily(writers, 400, 10*time.Millisecond)
@@ -104,7 +104,7 @@ func TestPullsDuringStream(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
 				nodes := l.startWithDefaults(3, node.LAN)
-				l.net.SetLoss(c.loss)
+				l.Net.SetLoss(c.loss)
 				var comparisons atomic.Int64
 				for _, n := range nodes {
 					n.Bus.Pulled.Attach(func(e event.Pulled) {
@@ -139,7 +139,7 @@ func TestStreamThatNeverArrives(t *testing.T) {
 func TestStreamWithBrokenLink(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.startWithDefaults(3, node.Laptop)
-		l.net.Cut(nodes[1].host, nodes[2].host)
+		l.Net.Cut(nodes[1].Host, nodes[2].Host)
 		var pulls atomic.Int64
 		nodes[1].Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) })
 		l.writeSteadily(nodes[:1], 600, 100*time.Millisecond)

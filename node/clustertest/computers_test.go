@@ -12,6 +12,7 @@ import (
 	"parking/node"
 	"parking/node/disk"
 	"parking/node/lab/history"
+	"parking/node/nodetest/machine"
 )
 
 // Slot i starts on port firstPort+i. Its port grows by portStride whenever it needs a new address.
@@ -41,7 +42,7 @@ func (s *sim) addSlots() {
 		if s.longNames {
 			names[i] = fmt.Sprintf("a-workshop-eu-central-parking-%02d", i)
 		}
-		x := &slot{name: names[i], port: firstPort + i, histories: s.histories}
+		x := &slot{name: names[i], port: firstPort + i, histories: &s.Histories}
 		syncTime := s.syncTime / time.Duration(1+s.rand.IntN(2))
 		x.disk = &disk.Memory{BeforeSync: func() error {
 			time.Sleep(max(syncTime, x.remainingHang()))
@@ -54,7 +55,7 @@ func (s *sim) addSlots() {
 		s.slots = append(s.slots, x)
 	}
 	s.logf("links take up to %v, and syncs up to %v", limit, s.syncTime)
-	s.net.Latency = func(from, to string) time.Duration { return latency[slotAt(from)][slotAt(to)] }
+	s.Net.Latency = func(from, to string) time.Duration { return latency[slotAt(from)][slotAt(to)] }
 }
 
 func slotAt(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() % portStride }
@@ -64,7 +65,7 @@ func (s *sim) launch(x *slot) *testNode {
 	former := x.model
 	x.model = s.faults.start(x.name)
 	if x.node != nil {
-		s.within(time.Minute, func() bool { return len(x.node.done) > 0 && s.isDead(x.node) })
+		s.within(time.Minute, func() bool { return len(x.node.Result) > 0 && s.isDead(x.node) })
 		time.Sleep(x.remainingHang()) // a node can't start while its disk hangs
 		x.disk = x.disk.AfterKill()   // copy the disk, so that the old process's pending fsyncs can't affect it
 		changesAddress := s.computers == pods
@@ -127,7 +128,7 @@ func (s *sim) configureNode(x *slot, c *node.Config) {
 		c.Tuning.PushPull = 300 * time.Millisecond
 	}
 	if s.computers != oneComputer {
-		c.Directory = directory{new(lab), x.name, c.Directory.(directory).host}
+		c.Directory = directory{new(machine.RunDir).For(x.name), new(lab), c.Directory.(directory).host}
 	}
 	if s.computers == pods {
 		searchWith(&s.dns)(c)
@@ -139,7 +140,7 @@ func (s *sim) configureNode(x *slot, c *node.Config) {
 func (s *sim) updateDNS() {
 	var all []string
 	for _, n := range s.running() {
-		all = append(all, n.host.Addr())
+		all = append(all, n.Host.Addr())
 	}
 	s.dns.set(nil, all...)
 }

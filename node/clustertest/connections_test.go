@@ -40,9 +40,9 @@ func (l *lab) allowedStreams() map[string]int {
 	defer l.mu.Unlock()
 	needs := make(map[string]int)
 	for _, n := range l.all {
-		needs[n.host.Addr()] = 1
+		needs[n.Host.Addr()] = 1
 		if n.pushesDirectly.Load() {
-			needs[n.host.Addr()] = 2
+			needs[n.Host.Addr()] = 2
 		}
 	}
 	return needs
@@ -65,7 +65,7 @@ func (l *lab) wantNoStreamLeaks() {
 	needs := l.allowedStreams()
 	for begin := time.Now(); !l.t.Failed(); time.Sleep(5 * time.Millisecond) {
 		leak := false
-		for link, open := range l.net.Open() {
+		for link, open := range l.Net.Open() {
 			if most, ours := needs[link[0]]; !ours || open <= most {
 				continue
 			}
@@ -82,7 +82,7 @@ func (l *lab) wantNoStreamLeaks() {
 // wantPausesBetweenDials fails the test if a node redialled an address in a tight loop.
 func (l *lab) wantPausesBetweenDials() {
 	ours := l.allowedStreams()
-	for link, n := range l.net.MostDials() {
+	for link, n := range l.Net.MostDials() {
 		if ours[link[0]] > 0 && n > maxDials {
 			l.t.Errorf("%s dialled %s %d times within a second: it does not pause after a failure", link[0], link[1], n)
 		}

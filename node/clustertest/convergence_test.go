@@ -60,12 +60,12 @@ func TestReplicasConverge(t *testing.T) {
 		within time.Duration
 	}{
 		{what: "on a good network", within: 300 * time.Millisecond},
-		{what: "with 30% of the packets lost", after: func(l *lab) { l.net.SetLoss(0.3) }, within: 4 * time.Second},
-		{what: "with every packet lost", after: func(l *lab) { l.net.SetLoss(1) }, within: 12 * time.Second},
+		{what: "with 30% of the packets lost", after: func(l *lab) { l.Net.SetLoss(0.3) }, within: 4 * time.Second},
+		{what: "with every packet lost", after: func(l *lab) { l.Net.SetLoss(1) }, within: 12 * time.Second},
 		{what: "with every event lost", before: func(l *lab) { l.disturbGossip(1, 0, 0) }, within: 12 * time.Second},
 		{what: "by fan-out", before: (*lab).pushDirectly, within: 50 * time.Millisecond},
 		{what: "by fan-out with every event lost", before: func(l *lab) { l.pushDirectly(); l.disturbGossip(1, 0, 0) }, within: 50 * time.Millisecond},
-		{what: "by fan-out with every packet lost", before: (*lab).pushDirectly, after: func(l *lab) { l.net.SetLoss(1) }, within: 12 * time.Second},
+		{what: "by fan-out with every packet lost", before: (*lab).pushDirectly, after: func(l *lab) { l.Net.SetLoss(1) }, within: 12 * time.Second},
 		{what: "with half the events lost, the others doubled and reordered", before: func(l *lab) { l.disturbGossip(0.5, 0.4, 300*time.Millisecond) }, within: 4 * time.Second},
 	} {
 		for _, size := range []int{3, 5} {

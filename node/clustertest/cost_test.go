@@ -51,7 +51,7 @@ func TestCostOfStart(t *testing.T) {
 				ignore := make(map[*testNode]func())
 				l.beforeRun = func(n *testNode) { ignore[n] = n.Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) }) }
 				l.startTogether(c.size)
-				connections, started := l.net.Dials(), int(pulls.Load())
+				connections, started := l.Net.Dials(), int(pulls.Load())
 				t.Logf("%d connections, %d pulls", connections, started)
 				if connections > c.connections || started > c.pulls {
 					t.Errorf("%d connections and %d pulls, want at most %d and %d", connections, started, c.connections, c.pulls)

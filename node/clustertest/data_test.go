@@ -63,13 +63,13 @@ func (d *disks) endAll(how func(name string), names ...string) {
 	var ended []*testNode
 	for _, name := range names {
 		ended = append(ended, d.get(name))
-		d.saveHistory(d.get(name))
+		d.get(name).SaveHistory()
 	}
 	for _, name := range names {
 		how(name)
 	}
 	for _, n := range ended {
-		n.done <- <-n.done
+		n.Result <- <-n.Result
 	}
 }
 
@@ -330,12 +330,12 @@ func TestNodeEndsAfterFailedSync(t *testing.T) {
 		if _, err := larry.TrackEntry(t.Context(), "LATE", 1); err == nil {
 			t.Error("larry has confirmed a change after the error")
 		}
-		d.eventually(10*time.Second, "larry has ended", func() bool { return len(larry.done) > 0 })
+		d.eventually(10*time.Second, "larry has ended", func() bool { return len(larry.Result) > 0 })
 		d.markDead(larry)
-		if err := <-larry.done; !errors.Is(err, syscall.EIO) || !errors.Is(larry.Err(), syscall.EIO) {
+		if err := <-larry.Result; !errors.Is(err, syscall.EIO) || !errors.Is(larry.Err(), syscall.EIO) {
 			t.Errorf("larry has ended with %v", err)
 		}
-		larry.done <- nil
+		larry.Result <- nil
 		d.settled(10 * time.Second)
 		mustEnter(t, gary, "ABC 123")
 	})

@@ -103,10 +103,10 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c probeRes
 	const hasLabel = 244
 	packet := append([]byte{hasLabel, byte(len(label))}, label+" "...)
 	sent := time.Now()
-	from.Mux.WriteToAddress(packet, member.Address{Addr: to.host.Addr(), Name: to.Name()})
+	from.Mux.WriteToAddress(packet, member.Address{Addr: to.Host.Addr(), Name: to.Name()})
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	link := peer.NewLink(from.Mux, from.Credentials, to.Name(), to.host.Addr())
+	link := peer.NewLink(from.Mux, from.Credentials, to.Name(), to.Host.Addr())
 	defer link.Close()
 	_, err := link.Digest(ctx, &wire.DigestRequest{})
 	<-ctx.Done()
@@ -130,7 +130,7 @@ func (s *sim) checkLinks() {
 			}
 			there, isCut := s.faults.effect(fault.Link{From: from, To: to})
 			back, isCutBack := s.faults.effect(fault.Link{From: to, To: from})
-			latency := s.net.Latency(s.get(from).Addr(), s.get(to).Addr())
+			latency := s.Net.Latency(s.get(from).Addr(), s.get(to).Addr())
 			roundTrip := there.Delay + back.Delay + 2*latency
 			want := probeResult{
 				copies:     1 + int(there.Dup),
@@ -208,7 +208,7 @@ func (s *sim) checkSides(at string, groups [][]string, names []string) {
 // checkProcesses checks that a node is frozen if and only if the model says it is paused.
 func (s *sim) checkProcesses() {
 	for name, n := range s.faults.nodes {
-		isFrozen := s.get(name).host.IsFrozen()
+		isFrozen := s.get(name).Host.IsFrozen()
 		wantFrozen := n.pause != ""
 		if isFrozen != wantFrozen {
 			s.failf("faults", "%s is stopped: %t, want the pause %q", name, isFrozen, n.pause)

@@ -206,7 +206,7 @@ func (s *sim) pause(at string) {
 	name := pick(s.rand, s.faults.awake()...)
 	span := pick(s.rand, 0, 0, 0, 0, 2*time.Second, time.Minute, 30*time.Minute)
 	n := s.faults.nodes[name]
-	host := s.get(name).host
+	host := s.get(name).Host
 	switch {
 	case s.pace == overlapping:
 		span = time.Millisecond + s.upTo(6*time.Second)
@@ -250,7 +250,7 @@ func (s *sim) resume(at string) {
 			s.command(at, "resume "+name, func(ctx context.Context, at *testNode) error { return at.Resume(ctx, name) })
 		default:
 			s.logf("%s wakes", name)
-			s.get(name).host.Freeze(false)
+			s.get(name).Host.Freeze(false)
 			s.faults.isCatchingUp = true
 		}
 		s.faults.nodes[name].pause = ""
@@ -280,21 +280,21 @@ func (s *sim) unplug(string) {
 	count := pick(s.rand, 1, 1+s.rand.IntN(len(names)))
 	var pairs [][2]*simnet.Host
 	s.forEachPair(names[:count], names[count:], func(a, b *simnet.Host) {
-		s.net.Cut(a, b)
+		s.Net.Cut(a, b)
 		pairs = append(pairs, [2]*simnet.Host{a, b})
 	})
 	s.trackHiddenFault(fmt.Sprint(names[:count], " have no network"), s.upTo(6*time.Second), func() {
 		for _, p := range pairs {
-			s.net.Heal(p[0], p[1])
+			s.Net.Heal(p[0], p[1])
 		}
 	})
 }
 
 func (s *sim) congest(string) {
 	delay := time.Millisecond + s.upTo(maxDelay)
-	s.net.SetDelay(delay)
+	s.Net.SetDelay(delay)
 	span := s.upTo(15 * time.Second)
-	s.trackHiddenFault(fmt.Sprint("messages take ", delay), span, func() { s.net.SetDelay(200 * time.Microsecond) })
+	s.trackHiddenFault(fmt.Sprint("messages take ", delay), span, func() { s.Net.SetDelay(200 * time.Microsecond) })
 }
 
 // trackHiddenFault is like recordFault, but also ends the fault after span by calling end in the background.

@@ -249,7 +249,7 @@ func TestMoveAndRebalance(t *testing.T) {
 func TestMoveOnSlowNetwork(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
-		l.net.SetDelay(20 * time.Millisecond)
+		l.Net.SetDelay(20 * time.Millisecond)
 		l.whileWatchingGates(4, 150*time.Millisecond, 0, func() {
 			done := make(chan error)
 			go func() { done <- nodes[0].Move(t.Context(), 1, "gary") }()
@@ -375,7 +375,7 @@ func TestConcurrentRebalances(t *testing.T) {
 // By the time Move returns, the calling node must list the new owner, even under heavy write load.
 func TestCallerSeesItsMove(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.net.SetDelay(5 * time.Millisecond)
+		l.Net.SetDelay(5 * time.Millisecond)
 		c := l.cluster("larry", "gary", "harry")
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})

@@ -26,8 +26,8 @@ import (
 	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
+	"parking/node/nodetest/machine"
 )
 
 // Invalid events from a node that knows the cookie must be refused and counted, without changing the lot or flooding the log.
@@ -201,11 +201,11 @@ func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) 
 // peerClient returns an RPC dialer that authenticates as the named node without joining the cluster.
 func (l *lab) peerClient(name string) (dial func(addr string) *peer.Link) {
 	l.t.Helper()
-	host, err := l.net.Host("10.0.0.9", 9000)
+	host, err := l.Net.Host("10.0.0.9", 9000)
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	cert, err := simcluster.Keys().Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
+	cert, err := machine.Keys().Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -282,7 +282,7 @@ func TestHostilePushStreams(t *testing.T) {
 		}
 		l.settled(3 * time.Second)
 		before := larry.Digest()
-		host, err := l.net.Host("10.0.0.9", 9000)
+		host, err := l.Net.Host("10.0.0.9", 9000)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -328,7 +328,7 @@ func TestHostilePushStreams(t *testing.T) {
 			"a forged dot":        frame(&wire.PushRequest{Delta: encodeEntry("larry", larry.Status().Incarnation, 1000, "FORGED")}),
 			"a malformed version": frame(&wire.PushRequest{Version: &wire.Version{Rows: []*wire.Version_Row{{}}}}),
 		} {
-			c, err := open(simcluster.Keys())
+			c, err := open(machine.Keys())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -339,7 +339,7 @@ func TestHostilePushStreams(t *testing.T) {
 				t.Errorf("%s: %d refusals were counted, want %d", what, larry.Status().Refused, refused)
 			}
 		}
-		if c, err := open(simcluster.KeysOf("x")); err == nil {
+		if c, err := open(machine.KeysOf("x")); err == nil {
 			if answer, err := send(c, frame(&wire.PushRequest{Delta: honest})); err == nil {
 				t.Errorf("a stranger was answered %d", answer)
 			}
@@ -347,7 +347,7 @@ func TestHostilePushStreams(t *testing.T) {
 		if refused++; larry.Status().Refused != refused {
 			t.Errorf("a stranger: %d refusals were counted, want %d", larry.Status().Refused, refused)
 		}
-		unfinished, err := open(simcluster.Keys())
+		unfinished, err := open(machine.Keys())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -357,7 +357,7 @@ func TestHostilePushStreams(t *testing.T) {
 		if larry.Digest() != before {
 			t.Errorf("hostile messages changed the lot: %+v", slices.Collect(larry.Read().Vehicles("")))
 		}
-		c, err := open(simcluster.Keys())
+		c, err := open(machine.Keys())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -397,7 +397,7 @@ func TestJoinWithOtherLedger(t *testing.T) {
 func TestSilentConnections(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
-		host, err := l.net.Host("10.0.0.9", 9000)
+		host, err := l.Net.Host("10.0.0.9", 9000)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,9 +9,9 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/lab/fault"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/verdict"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // Each of these tests covers one interaction between features. TestSimulation finds such cases only by chance.
@@ -123,7 +123,7 @@ func TestTombstoneOutlivesRestarts(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("ann", "ben", "cay")
 		l.partitionKept(all[0], "ann")
-		all[2].host.Freeze(true)
+		all[2].Host.Freeze(true)
 		_, _, _, err := all[0].Heal(t.Context(), node.Selection{All: true})
 		l.must(err)
 		l.awaitFailed("cay", all[:2]...)
@@ -131,7 +131,7 @@ func TestTombstoneOutlivesRestarts(t *testing.T) {
 			l.crash(name)
 			l.start(name, func(c *node.Config) { c.Directory, c.Join = nil, []string{l.living()[0].Addr()} })
 		}
-		all[2].host.Freeze(false)
+		all[2].Host.Freeze(false)
 		l.start("dan", joining(l.get("ann").Addr(), all[2].Addr()))
 		l.settled(10 * time.Second)
 		l.wantActiveFaults(l.get("ann"))
@@ -177,7 +177,7 @@ func TestStrangerAfterHeal(t *testing.T) {
 		ann := l.start("ann", func(c *node.Config) { dials.Transport, c.Network = c.Network, dials })
 		l.cluster("ben", "cay")
 		l.crash("cay")
-		l.launchAt(7003, "cay", withoutDirectory, func(c *node.Config) { c.Keys = simcluster.KeysOf("x") })
+		l.launchAt(7003, "cay", withoutDirectory, func(c *node.Config) { c.Keys = machine.KeysOf("x") })
 		l.inject(ann, "dup", fault.Effect{Dup: 1}, fault.Link{From: "ann", To: "ben"})
 		l.healLinks(ann, node.Selection{All: true})
 		countAfter := func(d time.Duration) int {

@@ -13,7 +13,7 @@ import (
 func (l *lab) cutFrom(hosts ...*simnet.Host) func(*node.Config) {
 	return func(c *node.Config) {
 		for _, h := range hosts {
-			l.net.Cut(c.Network.(*simnet.Host), h)
+			l.Net.Cut(c.Network.(*simnet.Host), h)
 		}
 	}
 }
@@ -30,7 +30,7 @@ func TestIsolatedMembersWarn(t *testing.T) {
 				if !atOnce {
 					l.await(gary)
 				}
-				harry := l.await(l.launch("harry", joining(larry.Addr()), l.cutFrom(gary.host)))
+				harry := l.await(l.launch("harry", joining(larry.Addr()), l.cutFrom(gary.Host)))
 				l.await(gary)
 				time.Sleep(time.Minute)
 				for _, n := range []*testNode{larry, gary, harry} {
@@ -44,8 +44,8 @@ func TestIsolatedMembersWarn(t *testing.T) {
 					want   int
 				}{
 					{larry, "larry cannot connect to ", 0},
-					{gary, "gary cannot connect to harry at " + harry.host.Addr(), 1},
-					{harry, "harry cannot connect to gary at " + gary.host.Addr(), 1},
+					{gary, "gary cannot connect to harry at " + harry.Host.Addr(), 1},
+					{harry, "harry cannot connect to gary at " + gary.Host.Addr(), 1},
 				} {
 					if got := c.from.countNotices(c.others); got != c.want {
 						t.Errorf("%d notices contain %q, want %d: %+v", got, c.others, c.want, c.from.received(node.Notice))

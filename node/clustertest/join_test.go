@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/lab/simcluster"
+	"parking/node/nodetest/machine"
 )
 
 func withoutDirectory(c *node.Config) { c.Directory = nil }
@@ -69,8 +69,8 @@ func TestTwoNodesJoinWithOneName(t *testing.T) {
 		in := 0
 		for _, n := range []*testNode{a, b} {
 			select {
-			case err := <-n.done:
-				n.done <- err
+			case err := <-n.Result:
+				n.Result <- err
 				if err == nil || !strings.Contains(err.Error(), "called bob already") {
 					t.Errorf("bob ended: %v", err)
 				}
@@ -96,13 +96,13 @@ func TestJoinStartingNode(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		epochs := l.gateEpochs()
-		silent, err := l.net.Host("10.0.0.9", 9000) // accepts connections but never responds
+		silent, err := l.Net.Host("10.0.0.9", 9000) // accepts connections but never responds
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer silent.Shutdown()
 		carl := l.launch("carl", joining(silent.Addr(), larry.Addr()))
-		zed := l.launch("zed", joining(carl.host.Addr()), func(c *node.Config) {
+		zed := l.launch("zed", joining(carl.Host.Addr()), func(c *node.Config) {
 			if slow := l.rand.IntN(2) == 0; slow {
 				c.Now = func() time.Time { return time.Now().Add(-time.Hour) }
 			}
@@ -126,7 +126,7 @@ func TestJoinStartingNode(t *testing.T) {
 func TestRefusedBySecondSeed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary")
-		other := l.start("loner", withoutDirectory, func(c *node.Config) { c.Keys = simcluster.KeysOf("x") })
+		other := l.start("loner", withoutDirectory, func(c *node.Config) { c.Keys = machine.KeysOf("x") })
 		other.dead = true
 		epochs := l.gateEpochs()
 		c[1].clearEvents()

@@ -128,7 +128,7 @@ func TestLeaveLosesNoWrites(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(1, 0, 0)
 		nodes := l.cluster("larry", "gary", "harry")
-		l.net.SetDelay(time.Duration(l.rand.Int64N(int64(100 * time.Millisecond))))
+		l.Net.SetDelay(time.Duration(l.rand.Int64N(int64(100 * time.Millisecond))))
 		for i := range 50 {
 			if _, err := nodes[2].TrackEntry(t.Context(), plate(i), 1); err != nil {
 				t.Fatal(err)

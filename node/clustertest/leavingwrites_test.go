@@ -156,7 +156,7 @@ func TestSteadyWritesThroughLeaves(t *testing.T) {
 						l.configure = func(cfg *node.Config) { cfg.Ledger = c.ledger }
 						survivor := l.cluster("larry", "gary", "harry")[2]
 						l.parkForExits(survivor, 200)
-						l.net.SetDelay(time.Duration(l.rand.Int64N(int64(10 * time.Millisecond))))
+						l.Net.SetDelay(time.Duration(l.rand.Int64N(int64(10 * time.Millisecond))))
 						n := l.get(leaver)
 
 						var results []error

@@ -14,8 +14,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/simcluster"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // fakeDNS is a seed source that stands in for one DNS name.
@@ -190,7 +190,7 @@ func TestManySilentAddresses(t *testing.T) {
 		l.start("gary", func(c *node.Config) { c.Directory = nil })
 		silent := addrs(9000, 30)
 		for i := range silent {
-			h, err := l.net.Host("10.0.0.1", 9000+i)
+			h, err := l.Net.Host("10.0.0.1", 9000+i)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -317,7 +317,7 @@ func TestFoundersMerge(t *testing.T) {
 func TestNameOfOtherClusters(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
-		l.start("moe", func(c *node.Config) { c.Directory, c.Keys = nil, simcluster.KeysOf("x") })
+		l.start("moe", func(c *node.Config) { c.Directory, c.Keys = nil, machine.KeysOf("x") })
 		l.start("curly", func(c *node.Config) { c.Directory, c.Cluster = nil, "elsewhere" })
 		b.set(nil, append(addrs(7001, 3), "nonsense", "10.0.0.1:0", "[fd00::1]:7001")...)
 		larry := l.start("larry", searchWith(b))

@@ -120,7 +120,7 @@ func TestEntryRightAfterHeal(t *testing.T) {
 func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
-		apart := l.cutFrom(l.start("larry").host, l.start("gary").host)
+		apart := l.cutFrom(l.start("larry").Host, l.start("gary").Host)
 		// moe uses --join because it would wait for larry and gary if it found them in the runtime directory.
 		moe := l.start("moe", apart, joining(l.get("larry").Addr()))
 		l.start("curly", apart, joining(l.get("larry").Addr(), moe.Addr()))

@@ -10,15 +10,15 @@ import (
 	"parking/node/core/credential"
 	"parking/node/core/join"
 	"parking/node/core/peer"
-	"parking/node/lab/simcluster"
+	"parking/node/nodetest/machine"
 )
 
 // newcomer returns a node that has yet to choose its name, on the computer that owns port (see slotAt).
 func (l *lab) newcomer(port int) join.Newcomer {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.starts++
-	host, err := l.net.Host(simcluster.IP, port+portStride*(1000+l.starts))
+	l.newcomers++
+	host, err := l.Net.Host(machine.IP, port+portStride*(1000+l.newcomers))
 	l.must(err)
 	l.cutFromVanished(host)
 	return join.Newcomer{
@@ -28,7 +28,7 @@ func (l *lab) newcomer(port int) join.Newcomer {
 		Dialer: rawDialer{host},
 		Certify: func(h lot.Host) (peer.Credentials, error) {
 			id := credential.Identity{Cluster: "parking", Name: h.Node, Incarnation: h.Incarnation}
-			return simcluster.Keys().Certify(id, cryptorand.Reader)
+			return machine.Keys().Certify(id, cryptorand.Reader)
 		},
 		RuntimeDir: fmt.Sprint(slotAt(host.Addr())),
 		IsLocal:    func(addr string) bool { return addr != "" && slotAt(addr) == slotAt(host.Addr()) },
@@ -50,7 +50,7 @@ func (s *sim) chooseName(x *slot) {
 		}
 		if !s.isDead(o.node) {
 			n.Taken = append(n.Taken, o.name)
-			n.Found = append(n.Found, o.node.host.Addr())
+			n.Found = append(n.Found, o.node.Host.Addr())
 		}
 	}
 	if s.computers == oneComputer {
@@ -88,7 +88,7 @@ func (s *sim) knownNames() map[string]bool {
 	known := make(map[string]bool)
 	for _, n := range s.running() {
 		isTeacher := n == s.slots[0].node
-		if isTeacher || (s.pace != overlapping && !n.host.IsFrozen()) {
+		if isTeacher || (s.pace != overlapping && !n.Host.IsFrozen()) {
 			known[n.Name()] = true
 			for name := range n.hasListed.Range {
 				known[name.(string)] = true

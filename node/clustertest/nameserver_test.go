@@ -14,9 +14,9 @@ import (
 	"parking/node"
 	"parking/node/discover/dns"
 	"parking/node/discover/dns/dnstest"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // hostNode is a node on the real network.
@@ -39,7 +39,7 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	}
 	_, port, _ = network.FinalAdvertiseAddr("", 0)
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network = name, simcluster.Keys(), network
+	cfg.Name, cfg.Keys, cfg.Network = name, machine.Keys(), network
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
 	for _, c := range change {
 		c(&cfg)

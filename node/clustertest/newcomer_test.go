@@ -12,8 +12,8 @@ import (
 	"parking/node/core/join"
 	"parking/node/disk"
 	"parking/node/lab/fault"
-	"parking/node/lab/simcluster"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // nameAt returns the name that a new node would choose on the computer with the given number.
@@ -75,11 +75,11 @@ func TestNewcomersAtOnceDiffer(t *testing.T) {
 // knows no members, and it never hears from the frozen harry.
 func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	inClass(t, func(_ *testing.T, l *lab) {
-		l.get("harry").host.Freeze(true)
+		l.get("harry").Host.Freeze(true)
 		time.Sleep(time.Minute)
 		l.crash("larry")
 		time.Sleep(time.Minute)
-		gary := l.get("gary").host
+		gary := l.get("gary").Host
 		gary.Freeze(true)
 		// Keep gary unreachable until the restarted larry has finished its first search for peers.
 		time.AfterFunc(2100*time.Millisecond, func() { gary.Freeze(false) })
@@ -162,7 +162,7 @@ func TestNewcomerHoldsPortBriefly(t *testing.T) {
 		n.Join = addrs(firstPort, 1)
 		n.Listen = func() (member.Transport, error) {
 			opened = time.Now()
-			return l.net.Host(simcluster.IP, firstPort+3)
+			return l.Net.Host(machine.IP, firstPort+3)
 		}
 		if _, err := n.Choose(t.Context()); err != nil || !opened.IsZero() {
 			t.Errorf("with an answer, the newcomer listens at %v: %v", opened, err)

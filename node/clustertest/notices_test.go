@@ -52,7 +52,7 @@ func TestNoticesOfDoubtfulSetUps(t *testing.T) {
 	notices := map[string]func(l *lab) *testNode{
 		"": func(l *lab) *testNode { return l.start("harry") },
 		"harry receives no UDP packets": func(l *lab) *testNode {
-			l.net.SetLoss(1)
+			l.Net.SetLoss(1)
 			return l.start("harry")
 		},
 		"harry has --profile lan, and ": func(l *lab) *testNode { return l.start("harry", useLAN) },

@@ -41,7 +41,7 @@ func TestPullsWhenMessagesAreLate(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
 				nodes := l.startWithDefaults(10, node.LAN)
 				l.degradeLinks(nodes, fault.Effect{Delay: 100 * time.Millisecond, Jitter: 100 * time.Millisecond})
-				l.net.SetLoss(c.loss)
+				l.Net.SetLoss(c.loss)
 				var pulls atomic.Int64
 				for _, n := range nodes {
 					n.Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) })

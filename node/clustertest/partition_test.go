@@ -154,9 +154,7 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 		zed.dead = true // so that cluster-wide checks ignore zed for now
 		l.mu.Unlock()
 		time.Sleep(300 * time.Millisecond)
-		larry := l.launchAt(7002, "larry")
-		l.port = 7002
-		l.await(larry)
+		larry := l.start("larry")
 		gary := l.start("gary")
 		harry := l.start("harry")
 		epochs := l.gateEpochs()

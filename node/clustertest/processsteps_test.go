@@ -194,7 +194,7 @@ func (s *sim) leave(at string, x *slot) {
 	s.do(func() {
 		wasAlone := !n.hasPeers()
 		confirmed := s.confirmations(n)
-		n.stop()
+		n.Stop()
 		s.checkExit(n)
 		if s.computers != oneComputer && s.hasOwnChanges(n) {
 			s.note(historyGone)

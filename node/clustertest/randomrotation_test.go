@@ -7,7 +7,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/simcluster"
+	"parking/node/nodetest/machine"
 )
 
 // Cookies are rotated under packet loss, cuts and crashes. Unless the coordinator crashes, it must switch cookies if
@@ -19,7 +19,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 		names := []string{"larry", "gary", "harry", "moe", "curly"}
 		l.cluster(names...)
 		texts := map[string]string{} // every new cookie, by fingerprint
-		now := simcluster.Keys()     // the cookie that should be current
+		now := machine.Keys()        // the cookie that should be current
 		acked := []string{}
 		for round := range 4 {
 			text := fmt.Sprintf("cookie %d", round)
@@ -36,7 +36,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 			}
 			third := alive[l.rand.IntN(len(alive))]
 			trouble := l.rand.IntN(3)
-			l.net.SetLoss([]float64{0, 0.05, 0.2}[l.rand.IntN(3)])
+			l.Net.SetLoss([]float64{0, 0.05, 0.2}[l.rand.IntN(3)])
 			after := time.Duration(l.rand.IntN([]int{3000, 300000}[l.rand.IntN(2)])) * time.Microsecond
 			happened := make(chan struct{})
 			go func() {
@@ -44,9 +44,9 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 				time.Sleep(after)
 				switch {
 				case trouble == 0 && other != third:
-					l.net.Cut(other.host, third.host)
+					l.Net.Cut(other.Host, third.Host)
 					time.Sleep(time.Duration(l.rand.IntN(4000)) * time.Millisecond)
-					l.net.Heal(other.host, third.host)
+					l.Net.Heal(other.Host, third.Host)
 				case trouble == 1 && len(alive) > 3:
 					l.crash(other.Name())
 				}
@@ -60,7 +60,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 				}
 			}
 			<-happened
-			l.net.SetLoss(0)
+			l.Net.SetLoss(0)
 			time.Sleep(5 * time.Second)
 			if l.isDead(by) { // give the others time to complete or roll back the rotation
 				time.Sleep(90 * time.Second)

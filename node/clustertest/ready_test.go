@@ -46,9 +46,9 @@ func replaceAll(t *testing.T, l *lab) {
 			time.Sleep(time.Duration(l.rand.IntN(12000)) * time.Millisecond)
 			l.heal([]string{name}, others)
 		case 1:
-			l.net.SetDelay(time.Duration(l.rand.IntN(400)) * time.Millisecond)
+			l.Net.SetDelay(time.Duration(l.rand.IntN(400)) * time.Millisecond)
 			time.Sleep(time.Duration(l.rand.IntN(4000)) * time.Millisecond)
-			l.net.SetDelay(200 * time.Microsecond)
+			l.Net.SetDelay(200 * time.Microsecond)
 		}
 		l.awaitReadiness(n, i+1)
 		if l.rand.IntN(2) == 0 {
@@ -96,11 +96,11 @@ func TestLeaveOverSlowLink(t *testing.T) {
 		if _, err := larry.TrackEntry(t.Context(), "ABC 123", 1); err != nil {
 			t.Fatal(err)
 		}
-		l.net.SetDelay(400 * time.Millisecond)
+		l.Net.SetDelay(400 * time.Millisecond)
 		time.Sleep(2 * time.Second) // let the nodes measure the new latency
 		leader := larry.Status().Group.Leader
 		l.leave(leader)
-		l.net.SetDelay(200 * time.Microsecond)
+		l.Net.SetDelay(200 * time.Microsecond)
 		n := l.start(leader)
 		l.awaitReadiness(n, 0)
 		if _, isIn := n.Vehicle("ABC 123"); !isIn {

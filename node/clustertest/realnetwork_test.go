@@ -13,9 +13,9 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // Joining, gate requests, failover and leaving must also work over real sockets, without leaking goroutines.
@@ -35,7 +35,7 @@ func TestNodesOnRealNetwork(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := node.DefaultConfig()
-		cfg.Name, cfg.Keys, cfg.Network, cfg.Join = name, simcluster.Keys(), network, join
+		cfg.Name, cfg.Keys, cfg.Network, cfg.Join = name, machine.Keys(), network, join
 		cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
 		n, err := node.New(cfg)
 		if err != nil {

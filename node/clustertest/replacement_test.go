@@ -27,10 +27,10 @@ func (l *lab) vanish(n *testNode) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n.dead = true
-	l.unlist(n.Name())
+	l.Dir.Unlist(n.Name())
 	for _, o := range l.all {
 		if o != n {
-			l.net.Cut(n.host, o.host)
+			l.Net.Cut(n.Host, o.Host)
 		}
 	}
 	l.vanished = append(l.vanished, n)
@@ -42,7 +42,7 @@ func (l *lab) appear(n *testNode) {
 	n.dead = false
 	for _, o := range l.all {
 		if o != n {
-			l.net.Heal(n.host, o.host)
+			l.Net.Heal(n.Host, o.Host)
 		}
 	}
 	l.vanished = slices.DeleteFunc(l.vanished, func(g *testNode) bool { return g == n })
@@ -51,14 +51,14 @@ func (l *lab) appear(n *testNode) {
 // cutFromVanished keeps a new host from reaching the nodes passed to vanish. The caller holds l.mu.
 func (l *lab) cutFromVanished(h *simnet.Host) {
 	for _, g := range l.vanished {
-		l.net.Cut(g.host, h)
+		l.Net.Cut(g.Host, h)
 	}
 }
 
 // hasInView reports whether n lists other as alive at other's current address.
 func (n *testNode) hasInView(other *testNode) bool {
 	return slices.ContainsFunc(n.Members(), func(m node.Member) bool {
-		return m.Name == other.Name() && m.Addr == other.host.Addr() && m.Status == member.Alive
+		return m.Name == other.Name() && m.Addr == other.Host.Addr() && m.Status == member.Alive
 	})
 }
 
@@ -76,7 +76,7 @@ func TestPodRestartsElsewhere(t *testing.T) {
 		time.Sleep(time.Duration(l.rand.Int64N(int64(time.Second))))
 		begin := time.Now()
 		back := l.start("larry")
-		b.set(nil, append(addrs(7002, 2), back.host.Addr())...)
+		b.set(nil, append(addrs(7002, 2), back.Host.Addr())...)
 		gary, harry := l.get("gary"), l.get("harry")
 		gary.clearEvents()
 		took := l.eventually(3*time.Second, "both others to see the new larry", func() bool { return gary.hasInView(back) && harry.hasInView(back) })
@@ -84,7 +84,7 @@ func TestPodRestartsElsewhere(t *testing.T) {
 		if since := time.Since(begin); since > 4*time.Second {
 			t.Errorf("it is in view %v after it started", since)
 		}
-		if serf := gary.InSerf("larry"); serf.Addr == back.host.Addr() || serf.Status != member.Alive {
+		if serf := gary.InSerf("larry"); serf.Addr == back.Host.Addr() || serf.Status != member.Alive {
 			t.Errorf("Serf has ruled already: %+v", serf)
 		}
 		if !back.has("BEFORE") {
@@ -99,13 +99,13 @@ func TestPodRestartsElsewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.eventually(3*time.Second, "its entry everywhere", func() bool { return gary.has("AFTER") && harry.has("AFTER") })
-		if serf := gary.InSerf("larry"); serf.Addr == back.host.Addr() || serf.Status != member.Alive {
+		if serf := gary.InSerf("larry"); serf.Addr == back.Host.Addr() || serf.Status != member.Alive {
 			t.Errorf("Serf has ruled already: %+v", serf)
 		}
 		epochs := l.gateEpochs()
 		gary.clearEvents()
 		took = l.eventually(30*time.Second, "Serf to admit it", func() bool {
-			return gary.InSerf("larry").Addr == back.host.Addr() && harry.InSerf("larry").Addr == back.host.Addr()
+			return gary.InSerf("larry").Addr == back.Host.Addr() && harry.InSerf("larry").Addr == back.Host.Addr()
 		})
 		t.Logf("admitted by Serf after %v more", took)
 		time.Sleep(35 * time.Second)
@@ -146,15 +146,15 @@ func TestSilentNodeRegainsName(t *testing.T) {
 		l.appear(c[0])
 		err := error(nil)
 		select {
-		case err = <-second.done:
-			second.done <- err
+		case err = <-second.Result:
+			second.Result <- err
 		case <-time.After(10 * time.Second):
 			t.Fatal("the second larry goes on")
 		}
 		l.mu.Lock()
 		second.dead = true
 		l.mu.Unlock()
-		if err == nil || !strings.Contains(err.Error(), "another node called larry") || !strings.Contains(err.Error(), c[0].host.Addr()) || strings.Contains(err.Error(), "\n") {
+		if err == nil || !strings.Contains(err.Error(), "another node called larry") || !strings.Contains(err.Error(), c[0].Host.Addr()) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("the second larry ended with %v", err)
 		}
 		l.settled(10 * time.Second)
@@ -174,7 +174,7 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		c := l.cluster("larry", "gary", "harry")
 		l.vanish(c[0])
 		second := l.start("larry")
-		l.eventually(30*time.Second, "Serf to admit the second", func() bool { return c[1].InSerf("larry").Addr == second.host.Addr() })
+		l.eventually(30*time.Second, "Serf to admit the second", func() bool { return c[1].InSerf("larry").Addr == second.Host.Addr() })
 		time.Sleep(20 * time.Second)
 		l.settled(0)
 		epochs := l.gateEpochs()
@@ -183,7 +183,7 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		c[0].dead = true // so that cluster-wide checks such as settled ignore it
 		l.mu.Unlock()
 		l.eventually(10*time.Second, "the first larry to report the cause", func() bool {
-			return c[0].countNotices("called larry already") > 0 || len(c[0].done) > 0
+			return c[0].countNotices("called larry already") > 0 || len(c[0].Result) > 0
 		})
 		time.Sleep(30 * time.Second)
 		l.settled(0)
@@ -193,10 +193,10 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		if n := c[0].countNotices("called larry already"); n > 3 {
 			t.Errorf("it was reported %d times", n)
 		}
-		if len(c[0].done) > 0 {
+		if len(c[0].Result) > 0 {
 			return
 		}
-		if ready, why := c[0].Readiness(); ready || why != "another node has its name, at "+second.host.Addr() {
+		if ready, why := c[0].Readiness(); ready || why != "another node has its name, at "+second.Host.Addr() {
 			t.Errorf("the first is ready: %v, %q", ready, why)
 		}
 		l.crash("larry")
@@ -213,20 +213,20 @@ func TestSlowNodeKeepsName(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		configurePods(l)
 		l.cluster("larry", "gary", "harry")
-		l.net.SetDelay(60 * time.Millisecond)
+		l.Net.SetDelay(60 * time.Millisecond)
 		for range 10 { // start a second larry and stop it early; it must never get the name
 			x := l.launch("larry")
 			time.Sleep(time.Duration(300+l.rand.IntN(400)) * time.Millisecond)
-			x.stop()
-			err := <-x.done
-			x.done <- err
+			x.Stop()
+			err := <-x.Result
+			x.Result <- err
 			l.markDead(x)
 		}
 		err := l.awaitRefusal(l.launch("larry"))
 		if err == nil || !strings.Contains(err.Error(), "called larry") {
 			t.Errorf("the second larry was refused with %v", err)
 		}
-		l.net.SetDelay(time.Millisecond)
+		l.Net.SetDelay(time.Millisecond)
 		l.settled(5 * time.Second)
 		for _, n := range l.all {
 			if got := n.received(node.NodeFailed); len(got) > 0 {
@@ -274,7 +274,7 @@ func TestManyPodsRestartElsewhere(t *testing.T) {
 		time.Sleep(40 * time.Second)
 		l.settled(20 * time.Second)
 		for _, p := range back {
-			if len(p.done) > 0 {
+			if len(p.Result) > 0 {
 				t.Errorf("%s has ended", p.Name())
 			}
 		}

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 	"parking/node/member"
+	"parking/node/nodetest/machine"
 )
 
 // labTest adapts f for t.Run, giving it its own cluster.
@@ -41,7 +41,7 @@ func hostsFile(names map[string][]string) func(*node.Config) {
 // silentAt adds hosts that accept connections but never respond.
 func (l *lab) silentAt(port int, ips ...string) (hosts []*simnet.Host) {
 	for _, ip := range ips {
-		h, err := l.net.Host(ip, port)
+		h, err := l.Net.Host(ip, port)
 		if err != nil {
 			l.t.Fatal(err)
 		}
@@ -90,11 +90,11 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", withoutDirectory)
 		stranger := l.start("moe", withoutDirectory, func(c *node.Config) {
-			h, err := l.net.Host("10.0.0.2", 7001)
+			h, err := l.Net.Host("10.0.0.2", 7001)
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.Network, c.Keys = h, simcluster.KeysOf("x")
+			c.Network, c.Keys = h, machine.KeysOf("x")
 		})
 		stranger.dead = true // so that cluster-wide checks such as settled ignore it
 		names := hostsFile(map[string][]string{
@@ -129,7 +129,7 @@ func TestJoinOwnName(t *testing.T) {
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
 		place := func(ip string) func(*node.Config) {
 			return func(c *node.Config) {
-				h, err := l.net.Host(ip, 7946)
+				h, err := l.Net.Host(ip, 7946)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -147,11 +147,11 @@ func TestJoinOwnName(t *testing.T) {
 func TestJoinOwnNameWithStranger(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		stranger := l.start("moe", withoutDirectory, func(c *node.Config) {
-			h, err := l.net.Host("10.0.0.2", 7946)
+			h, err := l.Net.Host("10.0.0.2", 7946)
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.Network, c.Keys = h, simcluster.KeysOf("x")
+			c.Network, c.Keys = h, machine.KeysOf("x")
 		})
 		stranger.dead = true // so that cluster-wide checks ignore it
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})

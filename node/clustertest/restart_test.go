@@ -165,12 +165,12 @@ func TestNameReusedOnBadNetwork(t *testing.T) {
 				l.launchAt(7001, "larry")
 				time.Sleep(time.Duration(l.rand.Int64N(int64(300 * time.Millisecond))))
 			}
-			l.net.SetLoss(0.5)
-			l.net.SetDelay(time.Duration(l.rand.Int64N(int64(80 * time.Millisecond))))
+			l.Net.SetLoss(0.5)
+			l.Net.SetDelay(time.Duration(l.rand.Int64N(int64(80 * time.Millisecond))))
 			l.launchAt(7003, "harry")
 			time.Sleep(2 * time.Second)
-			l.net.SetLoss(0)
-			l.net.SetDelay(time.Millisecond)
+			l.Net.SetLoss(0)
+			l.Net.SetDelay(time.Millisecond)
 			t.Logf("settled after %v", l.settled(5*time.Second))
 		}
 	})

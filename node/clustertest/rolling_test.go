@@ -11,8 +11,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/simcluster"
-	"parking/node/lab/simnet"
+	"parking/node/nodetest/machine"
 )
 
 // A rolling restart under load, with each node returning at a new address, must lose no acknowledged change and
@@ -162,22 +161,19 @@ func TestAliveWhileCutOff(t *testing.T) {
 // If the replica's lock is never released, the liveness check must fail and blame the replica. Repeated checks must not
 // pile up goroutines.
 func TestStuckReplicaIsNotAlive(t *testing.T) {
-	cfg, host := simcluster.Config(t, simnet.New(1, 0), "larry", 7000)
-	defer host.Shutdown()
-	n, err := node.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := &testNode{Process: machine.New(t).Add("larry", 7000)}
+	defer n.Host.Shutdown()
+	n.Build()
 	if ready, why := n.Readiness(); ready || why != "starting" {
 		t.Errorf("a node that has not run reports %v %q", ready, why)
 	}
-	if err := n.Internals().Alive(t.Context()); err != nil {
+	if err := n.Alive(t.Context()); err != nil {
 		t.Error(err)
 	}
 	release, held, let := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(let)
-		(&testNode{Internals: n.Internals()}).WithLedgerLocked(func() {
+		n.WithLedgerLocked(func() {
 			close(held)
 			<-release
 		})
@@ -186,7 +182,7 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 	ask := func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
-		return n.Internals().Alive(ctx)
+		return n.Alive(ctx)
 	}
 	isStuck := func(err error) bool { return err != nil && strings.Contains(err.Error(), "no answer from the replica") }
 	// On a busy machine, the first checks may time out before they even reach the replica.
@@ -203,7 +199,7 @@ func TestStuckReplicaIsNotAlive(t *testing.T) {
 	}
 	close(release)
 	<-let
-	if err := n.Internals().Alive(t.Context()); err != nil {
+	if err := n.Alive(t.Context()); err != nil {
 		t.Errorf("let go: %v", err)
 	}
 }

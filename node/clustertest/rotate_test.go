@@ -13,8 +13,8 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/testkit"
+	"parking/node/nodetest/machine"
 )
 
 // cookieFile is a fake cookie file, which several nodes may share.
@@ -104,7 +104,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 						c.Vault, c.Push, c.Spaces = file, push, node.Setting{Value: 100000}
 					}
 					nodes := l.cluster(names...)
-					before := simcluster.Keys().Fingerprint()
+					before := machine.Keys().Fingerprint()
 					for _, n := range nodes {
 						n.clearEvents()
 					}
@@ -197,7 +197,7 @@ func TestOldCookieIsRefused(t *testing.T) {
 		}
 		l.start("harry", join, func(c *node.Config) { c.Keys = keys })
 		l.settled(5 * time.Second)
-		if err := l.awaitRefusal(l.launch("stranger", join, func(c *node.Config) { c.Keys = simcluster.KeysOf("x") })); !strings.Contains(err.Error(), "another cookie") {
+		if err := l.awaitRefusal(l.launch("stranger", join, func(c *node.Config) { c.Keys = machine.KeysOf("x") })); !strings.Contains(err.Error(), "another cookie") {
 			t.Errorf("a third cookie was refused with %v", err)
 		}
 	})
@@ -214,7 +214,7 @@ func TestRandomCookieNeedsFile(t *testing.T) {
 		if _, err := nodes[0].RotateCookie(t.Context(), strings.Repeat("x", cookie.MaxLen+1)); lot.CodeOf(err) != lot.Usage {
 			t.Errorf("a long cookie: %v", err)
 		}
-		if !l.allAccept(simcluster.Keys().Fingerprint()) {
+		if !l.allAccept(machine.Keys().Fingerprint()) {
 			t.Error(l.acceptedCookies())
 		}
 		r, err := nodes[0].RotateCookie(t.Context(), "given")
@@ -280,7 +280,7 @@ func TestRotationWithUnreachableNode(t *testing.T) {
 		}
 		l.heal([]string{"harry"}, []string{"larry"})
 		time.Sleep(3 * time.Second) // let the delayed request reach harry and be rolled back
-		l.eventually(10*time.Second, "all nodes to accept only the old cookie", func() bool { return l.allAccept(simcluster.Keys().Fingerprint()) })
+		l.eventually(10*time.Second, "all nodes to accept only the old cookie", func() bool { return l.allAccept(machine.Keys().Fingerprint()) })
 		l.settled(10 * time.Second)
 		if _, err := nodes[1].RotateCookie(t.Context(), "next"); err != nil {
 			t.Error(err)

@@ -231,7 +231,7 @@ func (s *sim) checkRecovery() {
 	}
 	recovered := s.within(limit, func() bool {
 		for _, n := range s.running() {
-			n.host.Freeze(false)
+			n.Host.Freeze(false)
 			if s.pace == overlapping && n.Life.IsReady() && len(n.InForce()) > 0 {
 				s.healSelected(n.Name(), node.Selection{All: true})
 				s.pending.Wait()

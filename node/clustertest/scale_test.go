@@ -60,8 +60,8 @@ func TestScale(t *testing.T) {
 
 func measureScale(t *testing.T, l *lab, size int) {
 	meter := new(trafficMeter)
-	l.net.Carrier = meter
-	l.net.SetDelay(scaleHop)
+	l.Net.Carrier = meter
+	l.Net.SetDelay(scaleHop)
 	l.configure = useLAN
 	var first *testNode
 	start := meter.during(func() {
@@ -119,7 +119,7 @@ func measureScale(t *testing.T, l *lab, size int) {
 	// Freeze the network to make shutdown cheap. Otherwise each stopping node would try to hand its lot over to all the
 	// others.
 	for _, n := range l.living() {
-		n.host.Freeze(true)
+		n.Host.Freeze(true)
 	}
 }
 

@@ -133,8 +133,8 @@ func TestOnlyAStayingMemberTakesOver(t *testing.T) {
 			onLaptops(t, func(c *node.Config) { c.Ledger = ledger }, func(t *testing.T, l *lab, larry, gary, harry *testNode) {
 				l.leave("harry")
 				l.settled(10 * time.Second)
-				larry.stop()
-				gary.stop()
+				larry.Stop()
+				gary.Stop()
 				l.leave("larry")
 				l.leave("gary")
 

@@ -42,13 +42,13 @@ func (s *stall) begin(skipped int32) { s.skipped.Store(skipped) }
 // awaitEnd waits for n to exit on its own, and returns its error.
 func (l *lab) awaitEnd(n *testNode, within time.Duration) error {
 	l.t.Helper()
-	l.eventually(within, "the end of "+n.Name(), func() bool { return len(n.done) > 0 })
+	l.eventually(within, "the end of "+n.Name(), func() bool { return len(n.Result) > 0 })
 	l.mu.Lock()
 	n.dead = true
-	l.unlist(n.Name())
+	l.Dir.Unlist(n.Name())
 	l.mu.Unlock()
-	err := <-n.done
-	n.done <- err
+	err := <-n.Result
+	n.Result <- err
 	return err
 }
 
@@ -139,7 +139,7 @@ func TestTimeLimitsWhileSyncHangs(t *testing.T) {
 						time.Sleep(20 * time.Millisecond)
 					}
 					killed := d.byName["larry"].AfterKill()
-					larry.stop()
+					larry.Stop()
 					wantError(t, d.awaitEnd(larry, 4*time.Second), "the disk has not answered")
 					killed.BeforeSync, d.byName["larry"] = nil, killed
 					alone := d.start("larry", func(c *node.Config) { c.Directory = nil })

@@ -8,7 +8,7 @@ import (
 
 	"parking/node"
 	"parking/node/core/cluster"
-	"parking/node/lab/simcluster"
+	"parking/node/nodetest/machine"
 )
 
 func TestWalkThrough(t *testing.T) {
@@ -76,8 +76,8 @@ func TestNodesStartTogether(t *testing.T) {
 					t.Errorf("gates moved on after they had settled: epochs %s, then %s", before, after)
 				}
 				for _, n := range l.all {
-					if len(n.done) > 0 {
-						t.Errorf("%s ended: %v", n.Name(), <-n.done)
+					if len(n.Result) > 0 {
+						t.Errorf("%s ended: %v", n.Name(), <-n.Result)
 					}
 				}
 			})
@@ -91,7 +91,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		c := l.cluster("larry", "gary", "harry")
 		before := l.gateEpochs()
 		for what, change := range map[string]func(*node.Config){
-			"cookie":  func(c *node.Config) { c.Keys = simcluster.KeysOf("x") },
+			"cookie":  func(c *node.Config) { c.Keys = machine.KeysOf("x") },
 			"cluster": func(c *node.Config) { c.Cluster = "elsewhere" },
 		} {
 			stranger := l.launch("stranger-"+what, change, func(cfg *node.Config) {
@@ -104,10 +104,8 @@ func TestStrangersAreRefused(t *testing.T) {
 			}
 		}
 		// A new node must be able to join even if the directory also lists a node with a different cookie.
-		l.start("loner", func(c *node.Config) { c.Keys = simcluster.KeysOf("x"); c.Directory = nil })
-		l.mu.Lock()
-		l.listed = append(l.listed, cluster.Neighbour{Name: "loner", Addr: l.nodes["loner"].Addr()})
-		l.mu.Unlock()
+		l.start("loner", func(c *node.Config) { c.Keys = machine.KeysOf("x"); c.Directory = nil })
+		l.list(cluster.Neighbour{Name: "loner", Addr: l.get("loner").Addr()})
 		l.start("barry")
 		time.Sleep(3 * time.Second)
 		l.mu.Lock()
@@ -146,7 +144,7 @@ func TestJoinWithoutGossip(t *testing.T) {
 		l.start("gary", join)
 		l.start("harry", join)
 		l.settled(3 * time.Second)
-		l.net.SetLoss(1)
+		l.Net.SetLoss(1)
 		l.start("mary", join)
 		t.Logf("seen by all after %v", l.settled(5*time.Second))
 	})
@@ -163,7 +161,7 @@ func TestRestartWithoutGossip(t *testing.T) {
 		l.settled(3 * time.Second)
 		l.crash("harry")
 		l.eventually(5*time.Second, "the death to be noticed", func() bool { return l.allListAlive(2) })
-		l.net.SetLoss(1)
+		l.Net.SetLoss(1)
 		l.start("harry", join)
 		took := l.settled(15 * time.Second)
 		if n := larry.countAlive(); n != 3 {

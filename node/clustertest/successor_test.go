@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/lab/simcluster"
+	"parking/node/nodetest/machine"
 )
 
 // Members keep dialling larry's address after larry is gone. If moe takes that address, those dials must not show up in its
@@ -18,7 +18,7 @@ func TestSuccessorAtFormerAddress(t *testing.T) {
 	}{
 		"another name":    {func(*node.Config) {}, 0},
 		"another cluster": {func(c *node.Config) { c.Cluster = "garage" }, 0},
-		"another cookie":  {func(c *node.Config) { c.Keys = simcluster.KeysOf("b") }, 5},
+		"another cookie":  {func(c *node.Config) { c.Keys = machine.KeysOf("b") }, 5},
 	} {
 		for _, hasLeft := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s left=%v", what, hasLeft), func(t *testing.T) {

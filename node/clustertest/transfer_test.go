@@ -132,7 +132,7 @@ func TestJoinUnderLoad(t *testing.T) {
 		const before = crdt.DefaultLog + 1000
 		write(before)
 		sent := larry.Status().Sent.Streams
-		l.net.SetDelay(20 * time.Millisecond) // slow down the state transfer
+		l.Net.SetDelay(20 * time.Millisecond) // slow down the state transfer
 		gary := l.launch("gary")
 		stopPolling := l.pollReadiness(gary)
 		for larry.Status().Sent.Streams < sent+5*before {

@@ -14,7 +14,7 @@ import (
 
 // kill is like crash, but first saves the node's history for the verdict.
 func (l *lab) kill(name string) {
-	l.saveHistory(l.get(name))
+	l.get(name).SaveHistory()
 	l.crash(name)
 }
 

@@ -39,20 +39,21 @@ func forEachLedger(t *testing.T, name string, f func(*testing.T, *lab)) {
 // become ready until the suspended ones resume or exit.
 func TestSilentNeighbourMayHaveLot(t *testing.T) {
 	for ending, end := range map[string]func(*lab, *testNode){
-		"answers": func(_ *lab, n *testNode) { n.host.Freeze(false) },
-		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.host.Freeze(false) }, // exit silently, without refusing connections
+		"answers": func(_ *lab, n *testNode) { n.Host.Freeze(false) },
+		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.Host.Freeze(false) }, // exit silently, without refusing connections
 	} {
 		forEachLedger(t, ending, func(t *testing.T, l *lab) {
 			old := l.cluster("ann", "ben")
 			mustEnter(t, old[0], "ONE")
 			l.settled(3 * time.Second)
 			for _, n := range old {
-				n.host.Freeze(true)
+				n.Host.Freeze(true)
 			}
-			l.mu.Lock()
-			frozen := l.listed
-			l.listed = nil
-			l.mu.Unlock()
+			var frozen []cluster.Neighbour
+			l.Dir.Edit(func(all []cluster.Neighbour) []cluster.Neighbour {
+				frozen = all
+				return nil
+			})
 			last := func(c *node.Config) { c.Directory = withMore{c.Directory.(directory), frozen} }
 			young := []*testNode{l.launch("cay", last), l.launch("dan", last), l.launch("eve", last)}
 			for _, n := range young {
@@ -99,13 +100,16 @@ func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	for name, published := range map[string]string{"published": node.RaftLedger, "unknown": ""} {
 		t.Run(name, labTest(func(t *testing.T, l *lab) {
 			ann := l.start("ann", func(c *node.Config) { c.Ledger = node.RaftLedger })
-			ann.host.Freeze(true)
-			l.listed[0].Ledger = published
+			ann.Host.Freeze(true)
+			l.Dir.Edit(func(all []cluster.Neighbour) []cluster.Neighbour {
+				all[0].Ledger = published
+				return all
+			})
 			ben := l.start("ben")
 			if time.Sleep(10 * time.Second); isReady(ben) != (published != "") || !ben.hasNotice("ann is running on this host") {
 				t.Errorf("ben is ready: %t, and reports %v", isReady(ben), ben.received(node.Notice))
 			}
-			ann.host.Freeze(false)
+			ann.Host.Freeze(false)
 			l.eventually(10*time.Second, "ben on its own", func() bool { return isReady(ben) && len(ben.Members()) == 1 })
 		}))
 	}
@@ -122,7 +126,7 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 			l.leave(name)
 		}
 		mustEnter(t, ann, "ONE")
-		ann.host.Freeze(true)
+		ann.Host.Freeze(true)
 		late := []*testNode{start("ben"), start("cay")}
 		time.Sleep(10 * time.Second)
 		for _, n := range late {
@@ -130,7 +134,7 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 				t.Errorf("%s would replace a saved lot", n.Name())
 			}
 		}
-		ann.host.Freeze(false)
+		ann.Host.Freeze(false)
 		l.eventually(20*time.Second, "the lot", func() bool { return every(late, func(n *testNode) bool { return isReady(n) && n.has("ONE") }) })
 	})
 }
@@ -139,7 +143,7 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 // report IsCutOff, or "save" could overwrite a good file with that empty lot.
 func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		l.start("ann").host.Freeze(true)
+		l.start("ann").Host.Freeze(true)
 		ben, cay := l.start("ben"), l.start("cay", withoutDirectory)
 		l.start("dan", joining(cay.Addr()))
 		time.Sleep(time.Second)
@@ -183,13 +187,11 @@ func (r rejecting) DialAddressTimeout(a member.Address, timeout time.Duration) (
 func TestNeighbourThatRejectsConnections(t *testing.T) {
 	needsLongWithoutRace(t, "lets an hour pass")
 	inLab(t, func(t *testing.T, l *lab) {
-		l.listed = []cluster.Neighbour{{Name: "ann", Addr: addrs(7999, 1)[0], PID: 7999, Incarnation: 1}}
+		l.list(cluster.Neighbour{Name: "ann", Addr: addrs(7999, 1)[0], PID: 7999, Incarnation: 1})
 		ben := l.start("ben")
 		time.Sleep(61 * time.Minute)
 		ben.wantAwaits(t, "which ann may have")
-		l.mu.Lock()
-		l.unlist("ann")
-		l.mu.Unlock()
+		l.Dir.Unlist("ann")
 		l.eventually(10*time.Second, "a ready ben", func() bool { return isReady(ben) })
 	})
 }

@@ -9,8 +9,8 @@ import (
 
 	"parking/node"
 	"parking/node/disk"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/testkit"
+	"parking/node/nodetest/machine"
 )
 
 // mistakes holds ways to start a node with a wrong flag. It omits --cluster and --ledger, where a mistake prevents
@@ -68,7 +68,7 @@ func playWrongStart(d *disks, startWrong func(*lab, string) *testNode, count int
 	}
 	restart(func(name string) *testNode { return startWrong(d.lab, name) })
 	for _, n := range d.living() {
-		if len(n.done) > 0 {
+		if len(n.Result) > 0 {
 			d.t.Fatalf("%s has ended: %v", n.Name(), n.Err())
 		}
 	}
@@ -82,12 +82,12 @@ func playWrongStart(d *disks, startWrong func(*lab, string) *testNode, count int
 // newNodeError returns the error from node.New for the given data directory, and fails the test if there is none.
 func (l *lab) newNodeError(name string, data disk.FS, change func(*node.Config)) error {
 	l.t.Helper()
-	host, err := l.net.Host("10.0.0.9", 7000)
+	host, err := l.Net.Host("10.0.0.9", 7000)
 	if err != nil {
 		l.t.Fatal(err)
 	}
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network, cfg.Data, cfg.Rand = name, simcluster.Keys(), host, data, rand.New(rand.NewPCG(l.seed, 9))
+	cfg.Name, cfg.Keys, cfg.Network, cfg.Data, cfg.Rand = name, machine.Keys(), host, data, rand.New(rand.NewPCG(l.seed, 9))
 	change(&cfg)
 	if _, err = node.New(cfg); err == nil {
 		l.t.Fatalf("%s accepts its directory", name)

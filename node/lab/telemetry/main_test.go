@@ -3,7 +3,6 @@ package telemetry_test
 import (
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -11,9 +10,10 @@ import (
 	"go.uber.org/goleak"
 
 	"parking/node"
-	"parking/node/lab/simcluster"
 	"parking/node/lab/telemetry"
 	"parking/node/lab/testkit"
+	"parking/node/nodetest"
+	"parking/node/nodetest/machine"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -23,17 +23,14 @@ type meteredNode struct {
 	*telemetry.Telemetry
 }
 
-func newMeteredNode(t *testing.T, cfg node.Config) *meteredNode {
+func newMeteredNode(t *testing.T, p *machine.Process) *meteredNode {
 	t.Helper()
-	n, err := node.New(cfg)
+	p.Build()
+	metrics, err := telemetry.New(p.Internals, "1", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	metrics, err := telemetry.New(n.Internals(), "1", slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &meteredNode{n.Internals(), metrics}
+	return &meteredNode{p.Internals, metrics}
 }
 
 type options struct {
@@ -45,21 +42,18 @@ type options struct {
 func inCluster(t *testing.T, o options, f func(*testing.T, []*meteredNode)) {
 	t.Helper()
 	seed := testkit.Seed(t)
-	simcluster.Run(t, seed, func(t *testing.T, c *simcluster.Cluster) {
+	nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+		m := c.Machine()
+		m.Seed(seed)
 		var all []*meteredNode
-		for i, name := range o.names {
-			cfg, _ := simcluster.Config(t, c.Net, name, 7001+i)
-			cfg.Rand = rand.New(rand.NewPCG(seed, uint64(i)))
-			if i > 0 {
-				cfg.Join = []string{simcluster.IP + ":7001"}
-			}
+		for _, name := range o.names {
+			p := m.Add(name, m.NextPort())
 			if o.change != nil {
-				o.change(&cfg)
+				o.change(&p.Config)
 			}
-			n := newMeteredNode(t, cfg)
-			c.Launch(n.Node)
-			c.AwaitReady(n.Node)
-			all = append(all, n)
+			all = append(all, newMeteredNode(t, p))
+			p.Launch()
+			p.AwaitReady()
 		}
 		testkit.Await(t, "all nodes see each other", func() bool {
 			for _, n := range all {

@@ -15,9 +15,8 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"parking/node/lab/simcluster"
-	"parking/node/lab/simnet"
 	"parking/node/lab/testkit"
+	"parking/node/nodetest/machine"
 )
 
 // A metricRow is a metric's row in docs/service.md: its labels, and how to aggregate it across nodes.
@@ -281,9 +280,9 @@ func TestScrapes(t *testing.T) {
 func inProcess(t *testing.T, f func(*testing.T, *meteredNode)) {
 	t.Helper()
 	t.Cleanup(discardMetrics)
-	cfg, host := simcluster.Config(t, simnet.New(1, 0), "larry", 7009)
-	t.Cleanup(func() { _ = host.Shutdown() })
-	f(t, newMeteredNode(t, cfg))
+	p := machine.New(t).Add("larry", 7009)
+	t.Cleanup(func() { _ = p.Host.Shutdown() })
+	f(t, newMeteredNode(t, p))
 }
 
 func discardMetrics() {
