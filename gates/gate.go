@@ -33,8 +33,8 @@ type Passage struct {
 	For   string // the node where the request originated
 }
 
-// A Book is the callback that records a passage in the ledger. It returns a receipt, or a [*lot.Refusal] if the vehicle
-// may not pass. Different gates may call it concurrently.
+// A RecordFunc records a passage in the ledger. It returns a receipt, or a [*lot.Refusal] if the vehicle may not
+// pass. Different gates may call it concurrently.
 type RecordFunc[R any] func(lot.GateID, Passage) (receipt R, err error)
 
 // A gate is an actor that handles one request at a time. Its mailbox is unbuffered, so no request is ever left in a
@@ -42,7 +42,7 @@ type RecordFunc[R any] func(lot.GateID, Passage) (receipt R, err error)
 // after it restarts.
 type gate[R any] struct {
 	id      lot.GateID
-	book    RecordFunc[R]
+	record  RecordFunc[R]
 	mailbox chan request[R]
 	cancel  context.CancelFunc // stops the gate after its current request
 	stopped chan struct{}      // closed when the supervisor exits
@@ -78,7 +78,7 @@ func (g *gate[R]) handle(r request[R]) {
 		out.err = nil
 		panic("told to crash")
 	}
-	out.receipt, out.err = g.book(g.id, r.passage)
+	out.receipt, out.err = g.record(g.id, r.passage)
 }
 
 // String identifies the gate to its supervisor.

@@ -105,46 +105,46 @@ type Transfer struct {
 	Closed bool // the gate count was lowered; To is zero
 }
 
-// Holdings is a snapshot of gate ownership.
+// An Ownership is a snapshot of which host owns each gate.
 type Ownership struct {
 	total  int                  // number of gates
 	claims map[lot.GateID]Claim // winning claim for each gate
 	live   []Host
 }
 
-// Holdings takes a snapshot of gate ownership as this node sees it.
+// Ownership takes a snapshot of gate ownership as this node sees it.
 func (c *Controller) Ownership() Ownership {
 	layout := c.Ledger.Layout()
-	h := Ownership{total: layout.Gates, claims: make(map[lot.GateID]Claim), live: Live(c.Members())}
+	o := Ownership{total: layout.Gates, claims: make(map[lot.GateID]Claim), live: Live(c.Members())}
 	for g := lot.GateID(1); int(g) <= layout.Gates; g++ {
-		if claim, ok := Winner(layout.Claims[g], h.live); ok {
-			h.claims[g] = claim
+		if claim, ok := Winner(layout.Claims[g], o.live); ok {
+			o.claims[g] = claim
 		}
 	}
-	return h
+	return o
 }
 
 // TransfersSince returns the gates that have changed owner or closed since last, an earlier snapshot, grouped by owner
 // and reason. Reasons are worded from self's point of view.
 //
-// It modifies h: a gate with no live owner inherits its owner from last, so that the next comparison still knows where
+// It modifies o: a gate with no live owner inherits its owner from last, so that the next comparison still knows where
 // the gate came from. This happens after a partition, when a claim can arrive before its host is marked alive.
-func (h Ownership) TransfersSince(last Ownership, self Host) (transfers []Transfer) {
-	closed := Transfer{Closed: true, Reason: fmt.Sprintf("set gates %d", h.total)}
-	for g := lot.GateID(1); int(g) <= max(last.total, h.total); g++ {
-		was, had := last.claims[g]
-		claim, held := h.claims[g]
-		hasNewOwner := !had || was.Host != claim.Host
+func (o Ownership) TransfersSince(last Ownership, self Host) (transfers []Transfer) {
+	closed := Transfer{Closed: true, Reason: fmt.Sprintf("set gates %d", o.total)}
+	for g := lot.GateID(1); int(g) <= max(last.total, o.total); g++ {
+		was, wasOwned := last.claims[g]
+		claim, isOwned := o.claims[g]
+		hasNewOwner := !wasOwned || was.Host != claim.Host
 		settlesSplit := claim.Epoch > was.Epoch && claim.Reason == ReasonSplit
 		isTransfer := hasNewOwner || settlesSplit
 		switch {
-		case int(g) > h.total:
+		case int(g) > o.total:
 			closed.Gates = append(closed.Gates, g)
-		case !held && had:
-			h.claims[g] = was
-		case held && isTransfer:
+		case !isOwned && wasOwned:
+			o.claims[g] = was
+		case isOwned && isTransfer:
 			t := Transfer{To: claim.Host, Reason: claim.Reason}
-			oldOwnerIsAlive := had && slices.Contains(h.live, was.Host)
+			oldOwnerIsAlive := wasOwned && slices.Contains(o.live, was.Host)
 			switch {
 			case oldOwnerIsAlive && claim.Host != self && claim.Reason == was.Host.Node+ownerFailed:
 				t.Reason = ""
@@ -158,7 +158,7 @@ func (h Ownership) TransfersSince(last Ownership, self Host) (transfers []Transf
 			if wasClosed && claim.Reason != ReasonNew {
 				t.Reason = "open again" // closing a gate doesn't remove its claims
 			}
-			i := slices.IndexFunc(transfers, func(o Transfer) bool { return o.To == t.To && o.Reason == t.Reason && o.From == t.From })
+			i := slices.IndexFunc(transfers, func(u Transfer) bool { return u.To == t.To && u.Reason == t.Reason && u.From == t.From })
 			if i < 0 {
 				i = len(transfers)
 				transfers = append(transfers, t)

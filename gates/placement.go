@@ -31,17 +31,17 @@ func Winner(claims []Claim, alive []Host) (Claim, bool) {
 	return best, found
 }
 
-// Place assigns the gates 1 to n to live hosts. A gate stays with its holder if the holder is alive. Each
+// Place assigns the gates 1 to n to live hosts. A gate stays with its owner if the owner is alive. Each
 // other gate goes to the host with the fewest gates, and rendezvous hashing breaks ties (Thaler and
 // Ravishankar 1998). The result is empty if no host is alive.
-func Place(n int, alive []Host, holders map[lot.GateID]Host) map[lot.GateID]Host {
+func Place(n int, alive []Host, owners map[lot.GateID]Host) map[lot.GateID]Host {
 	if len(alive) == 0 {
 		return nil
 	}
 	load := make(map[Host]int, len(alive))
 	out := make(map[lot.GateID]Host, n)
 	for g := lot.GateID(1); int(g) <= n; g++ {
-		if h, ok := holders[g]; ok && slices.Contains(alive, h) {
+		if h, ok := owners[g]; ok && slices.Contains(alive, h) {
 			out[g] = h
 			load[h]++
 		}
@@ -66,8 +66,8 @@ type Move struct {
 }
 
 // Spread returns the fewest moves that rebalance the gates, so that the hosts' gate counts differ by at most one.
-func Spread(n int, alive []Host, holders map[lot.GateID]Host) []Move {
-	at := Place(n, alive, holders)
+func Spread(n int, alive []Host, owners map[lot.GateID]Host) []Move {
+	at := Place(n, alive, owners)
 	load := make(map[Host][]lot.GateID, len(alive))
 	for g := lot.GateID(1); int(g) <= n; g++ {
 		load[at[g]] = append(load[at[g]], g)

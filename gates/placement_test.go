@@ -13,21 +13,21 @@ import (
 
 func host(name string) Host { return Host{Node: name, Incarnation: 1} }
 
-// drawHolders generates a gate count, a set of live hosts and the gates' owners. A gate may have a dead owner or none.
-func drawHolders(t *rapid.T) (n int, alive []Host, holders map[lot.GateID]Host) {
+// drawOwners generates a gate count, a set of live hosts and the gates' owners. A gate may have a dead owner or none.
+func drawOwners(t *rapid.T) (n int, alive []Host, owners map[lot.GateID]Host) {
 	n = rapid.IntRange(1, 40).Draw(t, "gates")
 	var all []Host
 	for i := range rapid.IntRange(1, 8).Draw(t, "hosts") {
 		all = append(all, Host{Node: fmt.Sprintf("node-%d", i), Incarnation: rapid.Uint64Range(1, 3).Draw(t, "incarnation")})
 	}
 	alive = all[:rapid.IntRange(1, len(all)).Draw(t, "alive")]
-	holders = make(map[lot.GateID]Host)
+	owners = make(map[lot.GateID]Host)
 	for g := lot.GateID(1); int(g) <= n; g++ {
-		if i := rapid.IntRange(-1, len(all)-1).Draw(t, "holder"); i >= 0 {
-			holders[g] = all[i]
+		if i := rapid.IntRange(-1, len(all)-1).Draw(t, "owner"); i >= 0 {
+			owners[g] = all[i]
 		}
 	}
-	return n, alive, holders
+	return n, alive, owners
 }
 
 func gatesPerHost(placed map[lot.GateID]Host) map[Host]int {
@@ -42,8 +42,8 @@ func gatesPerHost(placed map[lot.GateID]Host) map[Host]int {
 // order of the hosts must not matter.
 func TestPlace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n, alive, holders := drawHolders(t)
-		got := Place(n, alive, holders)
+		n, alive, owners := drawOwners(t)
+		got := Place(n, alive, owners)
 		if len(got) != n {
 			t.Fatalf("%d gates are placed, want %d", len(got), n)
 		}
@@ -52,14 +52,14 @@ func TestPlace(t *testing.T) {
 			if !slices.Contains(alive, h) {
 				t.Fatalf("gate %d is placed on %v, which is not alive", g, h)
 			}
-			if was, ok := holders[g]; ok && slices.Contains(alive, was) {
+			if was, ok := owners[g]; ok && slices.Contains(alive, was) {
 				kept[was]++
 				if was != h {
-					t.Fatalf("gate %d moved from %v to %v though its holder was alive", g, was, h)
+					t.Fatalf("gate %d moved from %v to %v though its owner was alive", g, was, h)
 				}
 			}
 		}
-		if other := Place(n, rapid.Permutation(alive).Draw(t, "order"), maps.Clone(holders)); !maps.Equal(got, other) {
+		if other := Place(n, rapid.Permutation(alive).Draw(t, "order"), maps.Clone(owners)); !maps.Equal(got, other) {
 			t.Fatalf("placed %v, and in another order %v", got, other)
 		}
 		load := gatesPerHost(got)
@@ -83,11 +83,11 @@ func TestPlaceWithoutHosts(t *testing.T) {
 func TestOrphansSpreadEvenly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-z0-9-]{1,32}`), 3, 3, rapid.ID[string]).Draw(t, "names")
-		holders := make(map[lot.GateID]Host)
+		owners := make(map[lot.GateID]Host)
 		for g := lot.GateID(1); g <= 4; g++ {
-			holders[g] = host(names[0])
+			owners[g] = host(names[0])
 		}
-		load := gatesPerHost(Place(4, []Host{host(names[1]), host(names[2])}, holders))
+		load := gatesPerHost(Place(4, []Host{host(names[1]), host(names[2])}, owners))
 		if load[host(names[1])] != 2 || load[host(names[2])] != 2 {
 			t.Fatalf("the survivors run %v", load)
 		}
@@ -97,11 +97,11 @@ func TestOrphansSpreadEvenly(t *testing.T) {
 // Gates must not move when a node joins. A restarted node counts as a new host, so its old gates must be redistributed.
 func TestPlaceAfterJoinAndRestart(t *testing.T) {
 	larry, again := Host{Node: "larry", Incarnation: 1}, Host{Node: "larry", Incarnation: 2}
-	holders := map[lot.GateID]Host{1: larry, 2: larry, 3: larry, 4: larry}
-	if load := gatesPerHost(Place(4, []Host{larry, host("gary")}, holders)); load[larry] != 4 {
+	owners := map[lot.GateID]Host{1: larry, 2: larry, 3: larry, 4: larry}
+	if load := gatesPerHost(Place(4, []Host{larry, host("gary")}, owners)); load[larry] != 4 {
 		t.Errorf("after a join the gates run on %v", load)
 	}
-	if load := gatesPerHost(Place(4, []Host{again, host("gary")}, holders)); load[again] != 2 {
+	if load := gatesPerHost(Place(4, []Host{again, host("gary")}, owners)); load[again] != 2 {
 		t.Errorf("after larry's restart larry and gary run %v, want two each", load)
 	}
 }
@@ -111,12 +111,12 @@ func TestTiesAreFair(t *testing.T) {
 	alive := []Host{host("gary"), host("harry"), host("barry")}
 	first := make(map[Host]int)
 	for g := lot.GateID(1); g <= 90; g++ {
-		holders := make(map[lot.GateID]Host)
+		owners := make(map[lot.GateID]Host)
 		for o := lot.GateID(1); o < g; o++ {
-			holders[o] = alive[int(o)%3]
+			owners[o] = alive[int(o)%3]
 		}
 		if g%3 == 1 { // the lower-numbered gates are evenly spread, so all hosts tie for g
-			first[Place(int(g), alive, holders)[g]]++
+			first[Place(int(g), alive, owners)[g]]++
 		}
 	}
 	for _, h := range alive {
@@ -129,8 +129,8 @@ func TestTiesAreFair(t *testing.T) {
 // Spread must balance the hosts to within one gate using the fewest possible moves, and leave a balanced placement alone.
 func TestSpread(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n, alive, holders := drawHolders(t)
-		at := Place(n, alive, holders)
+		n, alive, owners := drawOwners(t)
+		at := Place(n, alive, owners)
 		load := gatesPerHost(at)
 		need, over := 0, len(at)%len(alive)
 		sizes := make([]int, 0, len(alive))
@@ -146,7 +146,7 @@ func TestSpread(t *testing.T) {
 			}
 			need += max(0, size-keep)
 		}
-		moves := Spread(n, alive, holders)
+		moves := Spread(n, alive, owners)
 		for _, m := range moves {
 			if at[m.Gate] != m.From || m.From == m.To {
 				t.Fatalf("the move %+v is not from where the gate is, %v", m, at[m.Gate])
@@ -174,7 +174,7 @@ func TestSpread(t *testing.T) {
 // the order of the claims.
 func TestWinner(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		_, alive, _ := drawHolders(t)
+		_, alive, _ := drawOwners(t)
 		all := append(slices.Clone(alive), host("dead"))
 		var claims []Claim
 		for range rapid.IntRange(0, 6).Draw(t, "claims") {

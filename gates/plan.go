@@ -80,10 +80,10 @@ func Decide(s Situation) Plan {
 	}
 	for g := lot.GateID(1); int(g) <= s.Layout.Gates; g++ {
 		claims := s.Layout.Claims[g]
-		winner, held := Winner(claims, live)
+		winner, isOwned := Winner(claims, live)
 		switch {
 		case s.Moving(g):
-		case !held && s.Waiting[g]: // leave the gate as it is
+		case !isOwned && s.Waiting[g]: // leave the gate as it is
 			if s.Running(g) {
 				p.Run[g] = true
 			}
@@ -91,7 +91,7 @@ func Decide(s Situation) Plan {
 			if s.Running(g) && claimedByOthers(claims, s.Self) {
 				p.Split = append(p.Split, g)
 			}
-		case !held:
+		case !isOwned:
 			p.Run[g] = true
 			claim(g, orphanReason(s, g))
 		case len(Claimants(claims, live)) > 1:
@@ -109,15 +109,15 @@ func Decide(s Situation) Plan {
 	return p
 }
 
-// Holders returns each gate's owner, as chosen by [Winner]. Orphaned gates are omitted.
+// Owners returns each gate's owner, as chosen by [Winner]. Orphaned gates are omitted.
 func Owners(layout lot.Layout, live []Host) map[lot.GateID]Host {
-	holders := make(map[lot.GateID]Host, layout.Gates)
+	owners := make(map[lot.GateID]Host, layout.Gates)
 	for g := lot.GateID(1); int(g) <= layout.Gates; g++ {
 		if c, ok := Winner(layout.Claims[g], live); ok {
-			holders[g] = c.Host
+			owners[g] = c.Host
 		}
 	}
-	return holders
+	return owners
 }
 
 // Claimants returns the live hosts that claim a gate.

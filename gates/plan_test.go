@@ -74,7 +74,7 @@ func TestDecide(t *testing.T) {
 // planned claims are recorded, no node may make further claims.
 func TestPlansRunEachGateOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n, alive, _ := drawHolders(t)
+		n, alive, _ := drawOwners(t)
 		layout := lot.Layout{Gates: n, Claims: make(map[lot.GateID][]Claim)}
 		for g := lot.GateID(1); int(g) <= n; g++ {
 			for range rapid.IntRange(0, 3).Draw(t, "claims") {

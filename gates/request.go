@@ -23,7 +23,7 @@ const (
 var ErrUnreached = errors.New("gates: the gate's node cannot be reached")
 
 // Peers makes RPCs to other nodes' Controllers. Its methods fail with [ErrUnreached], a [*lot.Refusal], or any error
-// from [Keeper.Pass].
+// from [Supervisor.Pass].
 type Peers interface {
 	Ping(ctx context.Context, node string) error
 	Pass(ctx context.Context, node string, g lot.GateID, p Passage) (lot.Receipt, error)

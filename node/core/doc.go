@@ -1,5 +1,5 @@
 // Package core implements a member of a parking cluster. To run nodes in your own program, use package node, whose
-// comment lists the methods to call. It embeds [Node] and adds Raft, persistence, faults and verdicts.
+// comment lists the methods to call. It wraps [Node] and adds Raft, persistence, faults and verdicts.
 //
 // To read the code, start with core.go, where [Parts] lists a node's components and [New] wires them together.
 // [Node.Run] then starts their goroutines.
@@ -19,7 +19,7 @@
 //
 //	gary   Links.watch -> View.MarkFailed: the stream to larry breaks and its port refuses connections
 //	       View.Run -> View.refresh: emits the failure, whether Links or Serf detected it
-//	       Controller.Run -> Controller.Reconcile: plans (gates.Decide), claims (Store.Record), starts (Keeper.Start)
+//	       Controller.Run -> Controller.Reconcile: plans (gates.Decide), claims (Store.Record), starts (Supervisor.Start)
 //
 // A claim replicates like an entry. It is not a lock: with the CRDT ledger, both sides of a partition can run the same
 // gate.

@@ -20,8 +20,8 @@ func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, report
 	self := f.bus.Self
 	for {
 		changed := f.bus.LayoutChanged.Next()
-		holdings := c.Ownership()
-		for _, t := range holdings.TransfersSince(reported, self) {
+		current := c.Ownership()
+		for _, t := range current.TransfersSince(reported, self) {
 			e := Event{Kind: GatesClosed, Gates: t.Gates, Reason: t.Reason}
 			if !t.Closed {
 				e.Kind = GatesRun
@@ -32,7 +32,7 @@ func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, report
 			}
 			f.Publish(e)
 		}
-		reported = holdings
+		reported = current
 		if !wait.Until(ctx, changed) || !wait.For(ctx, transferInterval) {
 			return
 		}
