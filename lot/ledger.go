@@ -28,7 +28,7 @@ type Ledger interface {
 	// Record applies r atomically, and returns nil once the ledger's consistency guarantee covers the changes. A
 	// [Refusal] means that nothing changed, unless its code is [Unknown].
 	Record(ctx context.Context, r Request) (Receipt, error)
-	// Site returns the settings and gate claims from the local replica, without waiting for other nodes.
+	// Layout returns the settings and gate claims from the local replica, without waiting for other nodes.
 	Layout() Layout
 	// Passed returns how many vehicles have ever passed each gate.
 	Passed() map[GateID]Passed
@@ -110,7 +110,7 @@ type Receipt struct {
 	Delta       []byte // the encoded changes; nil unless the request came through a gate or from another node
 }
 
-// A Site is a snapshot of a lot's settings and gate claims. Callers must not modify it.
+// A Layout is a snapshot of a lot's settings and gate claims. Callers must not modify it.
 type Layout struct {
 	Gates  int
 	Spaces int

@@ -13,7 +13,7 @@ import (
 var (
 	digests      = regexp.MustCompile(`[0-9a-f]{4} [0-9a-f]{4}\b`)
 	incarnations = regexp.MustCompile(`/[0-9a-f]{4}\b`)
-	pullWay      = regexp.MustCompile(`\bpull\b`) // masked, since a change may arrive by pull or push after a heal
+	viaPull      = regexp.MustCompile(`\bpull\b`) // masked, since a change may arrive by pull or push after a heal
 	gaps         = regexp.MustCompile(` {2,}`)
 )
 

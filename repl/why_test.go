@@ -20,7 +20,7 @@ func TestWhy(t *testing.T) {
 		larry.mustExec("await converged")
 		gary.mustExec("await converged")
 		show := func(a *terminal, line string) string {
-			return gaps.ReplaceAllString(pullWay.ReplaceAllString(incarnations.ReplaceAllString(a.mustExec(line), "/X"), "event"), "  ")
+			return gaps.ReplaceAllString(viaPull.ReplaceAllString(incarnations.ReplaceAllString(a.mustExec(line), "/X"), "event"), "  ")
 		}
 		checkEqual(t, "a conflict", show(gary, "why TWICE"), strings.Join([]string{
 			"TWICE is in the lot on gary",
@@ -38,7 +38,7 @@ func TestWhy(t *testing.T) {
 		}
 		gary.mustExec("track_exit TWICE")
 		got = regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllString(gary.json().mustExec("why TWICE"), "X")
-		got = pullWay.ReplaceAllString(got, "event")
+		got = viaPull.ReplaceAllString(got, "event")
 		exit := `{"node":"gary","incarnation":"X","seq":7}`
 		if !strings.HasPrefix(got, `{"plate":"TWICE","in":false,"dots":[{"node":"larry","incarnation":"X","seq":8,"at":"2000-01-01T00:01:00Z",`+
 			`"clock":"2000-01-01T00:01:00Z+0","kind":"entry","gate":3,"way":"event","state":"superseded","overtaken":false,"supersedes":[],"superseded_by":[`+exit+`]},`) ||

@@ -17,9 +17,9 @@ type Trace struct {
 }
 
 // Traces returns the known entries and exits of plate p in ascending order of rank, so the last live entry is the
-// winner. whole is false if traces may be missing because the log doesn't hold every mutation seen. Traces scans the
-// entire log, so it is slow.
-func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
+// winner. isComplete is false if traces may be missing because the log doesn't hold every mutation seen. Traces
+// scans the entire log, so it is slow.
+func (d *Document) Traces(p lot.Plate) (all []Trace, isComplete bool) {
 	index := make(map[Dot]int) // position in all
 	add := func(t Trace) {
 		if _, ok := index[t.Dot]; !ok {

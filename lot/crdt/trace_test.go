@@ -41,9 +41,9 @@ func TestTraces(t *testing.T) {
 	l1 := b.Exit(t0, "ABC", 1)
 	m1 := c.Enter(t0, "ABC", 3) // concurrent with c1 and l1
 	for name, tc := range map[string]struct {
-		ms    []Mutation
-		whole bool
-		want  []string
+		ms         []Mutation
+		isComplete bool
+		want       []string
 	}{
 		"in order":           {[]Mutation{c1, l1, m1}, true, []string{"c1 1 <l1", "m1 1 live", "l1 2"}},
 		"the exit first":     {[]Mutation{asReceived(l1), c1, m1, other}, true, []string{"c1 1 <l1", "m1 1 live", "l1 2"}},
@@ -52,9 +52,9 @@ func TestTraces(t *testing.T) {
 		"two, and a gap":     {[]Mutation{c1, m1, other}, true, []string{"c1 1 live", "m1 1 live"}},
 		"an exit by no name": {[]Mutation{asReceived(l1)}, true, nil},
 	} {
-		all, whole := docWith(NewReplica("shemp", 4), tc.ms...).Traces("ABC")
-		if got := describeTraces(all); !slices.Equal(got, tc.want) || whole != tc.whole {
-			t.Errorf("%s: %q, whole %v; want %q", name, got, whole, tc.want)
+		all, isComplete := docWith(NewReplica("shemp", 4), tc.ms...).Traces("ABC")
+		if got := describeTraces(all); !slices.Equal(got, tc.want) || isComplete != tc.isComplete {
+			t.Errorf("%s: %q, isComplete %v; want %q", name, got, isComplete, tc.want)
 		}
 	}
 	d := doc(NewReplica("shemp", 4))
@@ -64,9 +64,9 @@ func TestTraces(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.Join(exit)
-	all, whole := d.Traces("ABC")
-	if want := []string{"c1 1 untold <l1", "m1 1 live", "l1 2"}; whole || !slices.Equal(describeTraces(all), want) {
-		t.Errorf("after a state: %q, whole %v; want %q", describeTraces(all), whole, want)
+	all, isComplete := d.Traces("ABC")
+	if want := []string{"c1 1 untold <l1", "m1 1 live", "l1 2"}; isComplete || !slices.Equal(describeTraces(all), want) {
+		t.Errorf("after a state: %q, isComplete %v; want %q", describeTraces(all), isComplete, want)
 	}
 	if plates := d.PlatesOf([]Dot{c1.Dot, m1.Dot, other.Dot}); plates[c1.Dot] != "ABC" || plates[m1.Dot] != "ABC" || plates[other.Dot] != "" {
 		t.Errorf("plates %v", plates)
@@ -81,17 +81,17 @@ func TestTracesAfterTheLogWasTrimmed(t *testing.T) {
 	d, busy := New(moe, 64), doc(curly)
 	d.Join(busy.Enter(t0, "ABC", 1))
 	d.Join(busy.Exit(t0, "ABC", 1))
-	if all, whole := d.Traces("ABC"); len(all) != 2 || !whole {
-		t.Errorf("%q, whole %v", describeTraces(all), whole)
+	if all, isComplete := d.Traces("ABC"); len(all) != 2 || !isComplete {
+		t.Errorf("%q, isComplete %v", describeTraces(all), isComplete)
 	}
 	for i := range 100 {
 		d.Join(busy.Enter(t0, lot.Plate(fmt.Sprint(i)), 1))
 	}
-	if all, whole := d.Traces("ABC"); len(all) != 0 || whole {
-		t.Errorf("%q, whole %v", describeTraces(all), whole)
+	if all, isComplete := d.Traces("ABC"); len(all) != 0 || isComplete {
+		t.Errorf("%q, isComplete %v", describeTraces(all), isComplete)
 	}
-	if all, whole := d.Traces("0"); len(all) != 1 || !all[0].Live || all[0].Gate != 1 || whole {
-		t.Errorf("%q, whole %v", describeTraces(all), whole)
+	if all, isComplete := d.Traces("0"); len(all) != 1 || !all[0].Live || all[0].Gate != 1 || isComplete {
+		t.Errorf("%q, isComplete %v", describeTraces(all), isComplete)
 	}
 }
 
@@ -204,7 +204,7 @@ func addDifferences(want map[string]int, side Side, a, b model) {
 }
 
 func tracesDiff(d *Document, m model, p lot.Plate) string {
-	all, whole := d.Traces(p)
+	all, isComplete := d.Traces(p)
 	live := slices.DeleteFunc(m.live(), func(mu Mutation) bool { return mu.Kind != Entry || mu.Plate != p })
 	for _, tr := range all {
 		mu, seen := m[tr.Dot]
@@ -222,14 +222,14 @@ func tracesDiff(d *Document, m model, p lot.Plate) string {
 				return fmt.Sprintf("%v by %v", tr.Dot, by)
 			}
 		}
-		if !tr.Live && tr.Kind == Entry && len(tr.By) == 0 && whole {
+		if !tr.Live && tr.Kind == Entry && len(tr.By) == 0 && isComplete {
 			return fmt.Sprintf("%v is gone by nothing", tr.Dot)
 		}
 	}
 	if len(live) > 0 {
 		return fmt.Sprintf("%v are not told of", live)
 	}
-	if !whole {
+	if !isComplete {
 		return ""
 	}
 	for _, mu := range m {

@@ -67,7 +67,7 @@ func TestPowerCuts(t *testing.T) {
 }
 
 // The processes must still form one working group if they all lose power at a random point during bootstrap.
-func TestPowerCutDuringFounding(t *testing.T) {
+func TestPowerCutDuringBootstrap(t *testing.T) {
 	playWithDisks(t, 100, func(w *world) {
 		for range 2 + w.rng.IntN(3) {
 			w.start()

@@ -60,7 +60,7 @@ func TestRounds(t *testing.T) {
 
 // Processes that start together must end up in one group without losing an acknowledged command, even if clients write
 // during bootstrap and some processes pause.
-func TestFounding(t *testing.T) {
+func TestBootstrap(t *testing.T) {
 	play(t, 200, func(w *world) {
 		w.slow = 400 * time.Millisecond
 		count := 2 + w.rng.IntN(6)
@@ -113,16 +113,17 @@ func TestPeerWithIDOfLeader(t *testing.T) {
 	}
 }
 
-// If a group's founder is paused while promoting a second voter, that voter may give up and leave. Once resumed, the
-// founder must not wait forever for the missing voter.
-func TestFounderPauses(t *testing.T) {
+// If a group's first leader is paused while promoting a second voter, that voter may give up and leave. Once resumed,
+// the leader must not wait forever for the missing voter.
+func TestLeaderPausesDuringBootstrap(t *testing.T) {
 	play(t, 60, func(w *world) {
-		var founder *proc
+		var first *proc
 		delay := time.Duration(w.rng.IntN(3000)) * time.Microsecond
 		w.network.isLost = func(from *proc, f Frame) bool {
 			entries := f.message.GetEntries()
-			if founder == nil && len(entries) > 0 && entries[len(entries)-1].GetType() == raftpb.EntryConfChangeV2 && len(from.conf.learners) > 0 {
-				founder = from // the first process to promote a learner
+			isConfChange := len(entries) > 0 && entries[len(entries)-1].GetType() == raftpb.EntryConfChangeV2
+			if first == nil && isConfChange && len(from.conf.learners) > 0 {
+				first = from // the first process to promote a learner
 				w.after(delay, func() { w.pause(from, orphanDelay+time.Duration(w.rng.IntN(3000))*time.Millisecond) })
 			}
 			return false
@@ -132,7 +133,7 @@ func TestFounderPauses(t *testing.T) {
 		}
 		w.run(orphanDelay + 5*time.Second)
 		w.runUntil(20*time.Second, "one group of all", w.isOneGroup)
-		w.enter(founder, "1")
+		w.enter(first, "1")
 	})
 }
 
@@ -184,18 +185,18 @@ func TestOneProcessRefuses(t *testing.T) {
 
 // A process that bootstraps a group but can't reach anyone remains its only voter. It must refuse writes, because it
 // may later have to abandon that group for another.
-func TestFounderAloneRefuses(t *testing.T) {
+func TestLoneVoterRefusesWrites(t *testing.T) {
 	w := newWorld(t, 1)
 	w.network.loss = 1
-	founder := w.start()
+	first := w.start()
 	w.run(10 * time.Millisecond)
 	w.start()
-	w.runUntil(2*time.Second, "a founder", func() bool { return founder.leader == founder.id })
+	w.runUntil(2*time.Second, "a bootstrapped group", func() bool { return first.leader == first.id })
 	err := errors.New("no answer")
-	w.step(founder, Input{Writes: []*Write{{Command: []byte("+1"), Answer: func(_ any, e error) { err = e }}}})
+	w.step(first, Input{Writes: []*Write{{Command: []byte("+1"), Answer: func(_ any, e error) { err = e }}}})
 	w.run(3 * time.Second)
 	if !errors.Is(err, ErrTooFew) {
-		t.Errorf("the founder answers %v", err)
+		t.Errorf("writing to the only voter: got %v, want ErrTooFew", err)
 	}
 	w.network.loss = 0
 	w.runUntil(5*time.Second, "one group of all", w.isOneGroup)

@@ -143,14 +143,15 @@ func TestTimesGrowWithRoundTrip(t *testing.T) {
 func TestLimitOfRequests(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	three, lost := configuration{voters: []ID{1, 2, 3}}, now.Add(-newLeaderTimeout-1)
+	alone := membership{milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1}}}
 	for name, c := range map[string]struct {
 		m      GroupMember
 		limit  time.Duration
 		reason error
 	}{
 		"alone":                           {GroupMember{}, 0, ErrTooFew},
-		"before the founding":             {GroupMember{peers: []Peer{{ID: 2}}}, minRequestTimeout, ErrTooFew},
-		"a founder without other voters":  {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1}}}}, 0, ErrTooFew},
+		"before bootstrap":                {GroupMember{peers: []Peer{{ID: 2}}}, minRequestTimeout, ErrTooFew},
+		"a single voter":                  {GroupMember{membership: alone}, 0, ErrTooFew},
 		"with a leader":                   {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, leader: 2, leaderlessSince: lost}}, minRequestTimeout, ErrNoLeader},
 		"a moment without a leader":       {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, leaderlessSince: lost.Add(1)}}, minRequestTimeout, ErrNoLeader},
 		"long without a leader":           {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, leaderlessSince: lost}}, 0, ErrNoLeader},
@@ -210,13 +211,13 @@ func TestRequestsExpireAtLimit(t *testing.T) {
 
 // Only the process with the lowest ID may bootstrap, and only if it sees enough peers and no existing group. Processes
 // that are leaving don't count.
-func TestWhoFoundsGroup(t *testing.T) {
+func TestWhoBootstrapsGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
-		peers   []Peer
-		calm    time.Duration
-		change  func(m *GroupMember)
-		isFound bool
+		peers  []Peer
+		calm   time.Duration
+		change func(m *GroupMember)
+		want   bool
 	}{
 		"alone":                   {nil, time.Hour, nil, false},
 		"three":                   {[]Peer{{ID: 6}, {ID: 7}}, 0, nil, true},
@@ -234,8 +235,8 @@ func TestWhoFoundsGroup(t *testing.T) {
 		if c.change != nil {
 			c.change(&m)
 		}
-		if got := m.shouldBootstrap(); got != c.isFound {
-			t.Errorf("%s: the process founds a group: %v", name, got)
+		if got := m.shouldBootstrap(); got != c.want {
+			t.Errorf("%s: shouldBootstrap() = %v, want %v", name, got, c.want)
 		}
 	}
 }
@@ -243,8 +244,8 @@ func TestWhoFoundsGroup(t *testing.T) {
 // Once a group has had two voters, it may hold writes, so a member must stay unless the group dissolves or too many
 // voters leave. A member with an empty log must also leave if another group outranks its own.
 //
-// Before the group has had two voters, a member must leave if the founder dies, or if it meets a group that is older or
-// in use.
+// Before the group has had two voters, a member must leave if the first leader dies, or if it meets a group that is
+// older or in use.
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)
@@ -256,8 +257,8 @@ func TestWhoLeavesGroup(t *testing.T) {
 	}{
 		"no group":                      {membership{}, []Peer{{Group: 1}}, false},
 		"a new group":                   {membership{group: 5, leaderlessSince: long.Add(1)}, []Peer{{Group: 5}, {}}, false},
-		"a dead founder":                {membership{group: 5, leaderlessSince: long}, nil, true},
-		"a living founder":              {membership{group: 5, leaderlessSince: long, leader: 5}, nil, false},
+		"a dead first leader":           {membership{group: 5, leaderlessSince: long}, nil, true},
+		"a live first leader":           {membership{group: 5, leaderlessSince: long, leader: 5}, nil, false},
 		"an older group":                {membership{group: 5, leader: 5}, []Peer{{Group: 5}, {Group: 4}}, true},
 		"a younger group":               {membership{group: 5, leader: 5}, []Peer{{Group: 6}}, false},
 		"a younger group with a lot":    {membership{group: 5, leader: 5}, []Peer{{Group: 6, HasServed: true}}, true},

@@ -12,7 +12,7 @@ import (
 type Status struct {
 	Self   Peer
 	Leader ID // 0 if there is none
-	// IsFounded is true once the group has had two voters, which it needs before it accepts commands.
+	// IsBootstrapped is true once the group has had two voters, which it needs before it accepts commands.
 	IsBootstrapped bool
 	// HasJoined is true once this member has caught up with the log and, if the group needs its vote, become a voter.
 	// It is false while IsSuperseded is true.

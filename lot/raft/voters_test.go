@@ -15,7 +15,7 @@ func TestPlan(t *testing.T) {
 		name, now, living, want string
 		calm                    time.Duration
 	}{
-		{"the founder takes in the others", "a", "a* b c", "a | b c", time.Hour},
+		{"the first voter adds the others", "a", "a* b c", "a | b c", time.Hour},
 		{"two learners get their votes in one step", "a | b c", "a* b* c*", "a b c", time.Hour},
 		{"but not right after a process has come", "a | b c", "a* b* c*", "a | b c", 0},
 		{"two processes wait for a third one", "a | b", "a* b*", "a | b", groupDelay},

@@ -10,7 +10,7 @@ import (
 // crdtOnly stubs out the methods of core.Ledger that only the CRDT ledger needs.
 type crdtOnly struct{}
 
-// Found does nothing. The first leader bootstraps the lot instead, in initLot.
+// Bootstrap does nothing. The first leader bootstraps the lot instead, in initLot.
 func (crdtOnly) Bootstrap([]lot.Setting) {}
 
 // AdoptCluster does nothing, since all nodes get the same settings and claims from the log.

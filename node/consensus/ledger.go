@@ -209,18 +209,18 @@ func (l *Ledger) localEpoch(g lot.GateID) uint64 {
 	return 0
 }
 
-// Site returns the lot's claims and settings. Until the lot is initialised, the number of gates comes from
+// Layout returns the lot's claims and settings. Until the lot is initialised, the number of gates comes from
 // [Config.Initial].
 func (l *Ledger) Layout() lot.Layout {
-	s := l.Replica.Layout()
-	if s.Gates == 0 {
+	layout := l.Replica.Layout()
+	if layout.Gates == 0 {
 		for _, i := range l.Initial {
 			if i.Name == "gates" {
-				s.Gates = i.Value
+				layout.Gates = i.Value
 			}
 		}
 	}
-	return s
+	return layout
 }
 
 // Passed returns the local replica's counters for each gate.

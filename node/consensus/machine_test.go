@@ -90,7 +90,7 @@ func TestIsFromUser(t *testing.T) {
 
 // A replica restored from a snapshot must behave exactly like the original. A snapshot must hold the state from when it
 // was taken, even if it is encoded later. Restoring a malformed snapshot must change nothing.
-func TestSnapshotsKeepWholeState(t *testing.T) {
+func TestSnapshotsKeepFullState(t *testing.T) {
 	clock := time.UnixMilli(1_800_000_000_000)
 	a, b := newMachine(larry), newMachine(gary)
 	apply := func(m stateMachine, r lot.Request) {

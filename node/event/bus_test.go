@@ -56,17 +56,17 @@ func TestConcurrentEmit(t *testing.T) {
 	}
 }
 
-// Every change must signal Changed, but only those that can affect gate placement may signal SiteChanged.
+// Every change must signal Changed, but only those that can affect gate placement may signal LayoutChanged.
 func TestChangesWakeWaiters(t *testing.T) {
 	bus := event.NewBus(lot.Host{Node: "larry", Incarnation: 1})
-	check := func(name string, emit func(), wantSite bool) {
+	check := func(name string, emit func(), wantLayout bool) {
 		for range 2 { // each signal must fire again for a second event
-			changed, site := bus.Changed.Next(), bus.LayoutChanged.Next()
+			changed, layout := bus.Changed.Next(), bus.LayoutChanged.Next()
 			emit()
 			for i, c := range []struct {
 				woken <-chan struct{}
 				want  bool
-			}{{changed, true}, {site, wantSite}} {
+			}{{changed, true}, {layout, wantLayout}} {
 				isWoken := false
 				select {
 				case <-c.woken:
@@ -79,11 +79,11 @@ func TestChangesWakeWaiters(t *testing.T) {
 			}
 		}
 	}
-	for kind, wantSite := range map[lot.ChangeKind]bool{
+	for kind, wantLayout := range map[lot.ChangeKind]bool{
 		lot.Entered: false, lot.Exited: false, lot.Counted: false, lot.SettingChanged: true, lot.Claimed: true,
 	} {
 		changes := []lot.Change{{Kind: lot.Counted}, {Kind: kind}}
-		check(fmt.Sprint("change ", kind), func() { bus.Applied.Emit(event.Applied{Changes: changes}) }, wantSite)
+		check(fmt.Sprint("change ", kind), func() { bus.Applied.Emit(event.Applied{Changes: changes}) }, wantLayout)
 	}
 	check("state", func() { bus.Applied.Emit(event.Applied{IsFullState: true}) }, true)
 	check("member", func() { bus.Member.Emit(event.MemberChanged{}) }, true)

@@ -19,7 +19,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-var consensusRounds = flag.Int("rounds", 1, "let TestRandomConsensus, TestRandomCrashes and TestFounding run this many clusters")
+var consensusRounds = flag.Int("rounds", 1, "let TestRandomConsensus, TestRandomCrashes and TestBootstrap run this many clusters")
 
 // The Raft ledger must be linearizable. In each round, 16 users move vehicles in and out on three nodes while nodes are
 // paused, isolated, slowed or killed. "verdict" then checks the recorded history.
@@ -28,7 +28,7 @@ func TestRandomConsensus(t *testing.T) {
 }
 
 // Five Raft nodes that start simultaneously must bootstrap a single group.
-func TestFounding(t *testing.T) {
+func TestBootstrap(t *testing.T) {
 	runClusters(t, []string{"larry", "gary", "harry", "moe", "curly"}, nil, func(t *testing.T, ctx context.Context, _ *rand.Rand, _ *process.Group, nodes []*process.Node) {
 		for _, n := range nodes {
 			mustExec(t, ctx, n, "await members 5")

@@ -98,7 +98,7 @@ func TestJoinWithSharedLog(t *testing.T) {
 // member before it finishes joining, or it would think that larry's gate had no owner.
 func TestClaimArrivesBeforeItsNode(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry, zed := l.found("larry", 1), l.found("zed", 3)
+		larry, zed := l.bootstrap("larry", 1), l.bootstrap("zed", 3)
 		carl := l.start("carl", 2, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := carl.join(); err != nil {
 			t.Fatal(err)
@@ -122,7 +122,7 @@ func TestMergeWithStaleClaim(t *testing.T) {
 	for gates, want := range map[int]int{1: 0, 2: 1} {
 		inLab(t, func(l *lab) {
 			members, _ := l.crowd(5, "crdt")
-			zed := l.found("zed", 9)
+			zed := l.bootstrap("zed", 9)
 			for _, r := range []lot.Request{
 				{Settings: []lot.Setting{{Name: "gates", Value: 2, Initial: true}}},
 				{Claims: []lot.GateClaim{{Gate: 2, Claim: lot.Claim{Host: lot.Host{Node: "ghost", Incarnation: 10}, Epoch: 1}}}},

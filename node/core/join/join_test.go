@@ -26,8 +26,8 @@ func (l *lab) want(what, got, want string) {
 // A joining node must pull the full state only once, and then only the missing changes from each member.
 func TestJoinOneAfterAnother(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
-		l.want("larry founds a cluster", larry.takeLog(), "open")
+		larry := l.bootstrap("larry", 1)
+		l.want("larry bootstraps a cluster", larry.takeLog(), "open")
 		gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := gary.join(); err != nil {
 			t.Fatal(err)
@@ -56,7 +56,7 @@ func TestJoinOneAfterAnother(t *testing.T) {
 func TestJoinWithALateView(t *testing.T) {
 	inLab(t, func(l *lab) {
 		joinLarry := func(c *Config) { c.Join = []string{addr(1)} }
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		if err := l.start("gary", 2, joinLarry).join(); err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestJoinFailsAtFirst(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(l *lab) {
-				larry := l.found("larry", 1)
+				larry := l.bootstrap("larry", 1)
 				strict := l.start("strict", 9, func(c *Config) { c.Join, c.MustJoin = []string{addr(1)}, true })
 				strict.pullErrs["larry"] = errPull
 				if _, unreachable := errors.AsType[*UnreachableError](strict.join()); !unreachable {
@@ -143,7 +143,7 @@ func TestJoinFailsAtFirst(t *testing.T) {
 
 func TestHello(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := gary.join(); err != nil {
 			t.Fatal(err)
@@ -208,7 +208,7 @@ func TestSchemaCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(l *lab) {
-				larry := l.found("larry", 1)
+				larry := l.bootstrap("larry", 1)
 				gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
 				larry.schema = c.larry
 				gary.schema = c.gary
@@ -229,7 +229,7 @@ func TestSchemaCheck(t *testing.T) {
 // A node that restarts at a new address must be able to reclaim its name once the previous process stops responding.
 func TestMovedNodeGetsItsName(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		for id := uint64(2); id < 6; id++ {
 			gary := l.start("gary", id, func(c *Config) { c.Join = []string{addr(1)} })
 			if err := gary.join(); err != nil {
@@ -246,7 +246,7 @@ func TestMovedNodeGetsItsName(t *testing.T) {
 // rotation takes too long.
 func TestJoinAfterRotation(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		for id := uint64(2); id < 4; id++ {
 			larry.set("harry")
 			gary := l.start(fmt.Sprint("gary", id), id, func(c *Config) { c.Join = []string{addr(1)} })
@@ -281,8 +281,8 @@ func (n *node) set(rotating string) { n.lab.set(func() { n.rotating = rotating }
 // useful error.
 func TestHostNames(t *testing.T) {
 	inLab(t, func(l *lab) {
-		l.found("larry", 1)
-		l.found("moe", 3)
+		l.bootstrap("larry", 1)
+		l.bootstrap("moe", 3)
 		other := l.otherCookie("harry", 4)
 		for id, c := range []struct{ found, want, err string }{
 			{found: "::1 127.0.0.99 127.0.0.1 127.0.0.4", want: "larry"},
@@ -345,8 +345,8 @@ func (d *directory) Neighbours() ([]cluster.Neighbour, error) { return d.neighbo
 // not wait indefinitely for a frozen one.
 func TestNeighbours(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
-		stranger, frozen := l.otherCookie("harry", 4), l.found("moe", 3)
+		larry := l.bootstrap("larry", 1)
+		stranger, frozen := l.otherCookie("harry", 4), l.bootstrap("moe", 3)
 		frozen.host.Freeze(true)
 		all := []cluster.Neighbour{{Name: "moe", Addr: addr(3), Incarnation: 3}, {Name: "harry", Addr: addr(4), Incarnation: 4}, {Name: "larry", Addr: addr(1), Incarnation: 1}}
 
@@ -397,9 +397,9 @@ func TestClustersMerge(t *testing.T) {
 		},
 	} {
 		inLab(t, func(l *lab) {
-			larry := l.found("larry", 1)
+			larry := l.bootstrap("larry", 1)
 			l.sleep(10 * time.Second)
-			gary := l.found("gary", 2)
+			gary := l.bootstrap("gary", 2)
 			l.sleep(time.Second)
 			gary.takeLog()
 			meet(larry, gary)

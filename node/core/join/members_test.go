@@ -32,7 +32,7 @@ func (l *lab) mark(who *node, status member.Status) {
 // wrongly listed as leaving, RefuteLeave must be called after leaveTimeout.
 func TestLiveMembersReturn(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := gary.join(); err != nil {
 			t.Fatal(err)
@@ -68,7 +68,7 @@ func TestLiveMembersReturn(t *testing.T) {
 // the failure by gossip. Calling Reconnect, as "heal" does, must skip that wait.
 func TestReconnectWaitsForRefutation(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		var last *node
 		for i := range uint64(cluster.MaxWatchAll) {
 			last = l.start(fmt.Sprint("node", i), 2+i, func(c *Config) { c.Join = []string{addr(1)} })
@@ -107,7 +107,7 @@ func TestReconnectWaitsForRefutation(t *testing.T) {
 // but for no longer than maxClaimDelay.
 func TestMissingStates(t *testing.T) {
 	inLab(t, func(l *lab) {
-		l.found("larry", 1)
+		l.bootstrap("larry", 1)
 		moe := l.start("moe", 3, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := moe.join(); err != nil {
 			t.Fatal(err)
@@ -156,7 +156,7 @@ func TestMissingStates(t *testing.T) {
 	})
 }
 
-// otherCookie is like lab.found, but gives the node a different cookie.
+// otherCookie is like lab.bootstrap, but gives the node a different cookie.
 func (l *lab) otherCookie(name string, at uint64) *node {
 	l.t.Helper()
 	own := l.keys
@@ -165,13 +165,13 @@ func (l *lab) otherCookie(name string, at uint64) *node {
 	if l.keys, err = credential.FromSecret([]byte(strings.Repeat("x", credential.SecretSize))); err != nil {
 		l.t.Fatal(err)
 	}
-	return l.found(name, at)
+	return l.bootstrap(name, at)
 }
 
 // When two starting nodes claim the same name, the one with the lower incarnation must keep it.
 func TestTwoNodesOfOneName(t *testing.T) {
 	inLab(t, func(l *lab) {
-		l.found("larry", 1)
+		l.bootstrap("larry", 1)
 		moe := l.start("moe", 2, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := moe.join(); err != nil {
 			t.Fatal(err)
@@ -198,7 +198,7 @@ func TestTwoNodesOfOneName(t *testing.T) {
 // separate warning.
 func TestUnreachableMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		for round, ids := range [][]uint64{{12, 11}, {13}} {
 			var names []string
 			for _, id := range ids {
@@ -252,7 +252,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inLab(t, func(l *lab) {
-				larry := l.found("larry", 1)
+				larry := l.bootstrap("larry", 1)
 				gary := l.start("gary", 2, func(c2 *Config) { c2.Kind = c.kind })
 				if err := gary.join(); err != nil {
 					t.Fatal(err)
@@ -276,7 +276,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 // A node whose name was taken during a partition must report the conflict, and recover once the other process exits.
 func TestNameIsTakenMeanwhile(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry, gary := l.found("larry", 1), l.found("gary", 2)
+		larry, gary := l.bootstrap("larry", 1), l.bootstrap("gary", 2)
 		for id := uint64(11); id < 13; id++ {
 			second := l.start("larry", id, nil)
 			l.set(func() {
@@ -303,7 +303,7 @@ func TestTieOfNamesakes(t *testing.T) {
 	for listed, mustEnd := range map[uint64]bool{2: true, 4: false} {
 		t.Run(fmt.Sprint(listed), func(t *testing.T) {
 			inLab(t, func(l *lab) {
-				larry, other, gary := l.found("larry", 1), l.found("gary", listed), l.found("gary", 3)
+				larry, other, gary := l.bootstrap("larry", 1), l.bootstrap("gary", listed), l.bootstrap("gary", 3)
 				l.set(func() {
 					larry.list(other.members["gary"])
 					gary.list(larry.members["larry"])
@@ -326,7 +326,7 @@ func TestTieOfNamesakes(t *testing.T) {
 // but not until the second is ready.
 func TestOwnerOfName(t *testing.T) {
 	inLab(t, func(l *lab) {
-		larry := l.found("larry", 1)
+		larry := l.bootstrap("larry", 1)
 		gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
 		if err := gary.join(); err != nil {
 			t.Fatal(err)

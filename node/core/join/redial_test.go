@@ -23,7 +23,7 @@ func TestRecall(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			inLab(t, func(l *lab) {
-				gary := l.found("gary", 2)
+				gary := l.bootstrap("gary", 2)
 				l.set(func() { gary.list(member.Member{Name: "larry", Addr: addr(1), Incarnation: 9, Status: member.Left}) })
 				l.sleep(10 * time.Second)
 				l.set(func() {

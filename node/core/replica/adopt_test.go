@@ -32,8 +32,8 @@ func TestNodeAdoptsCluster(t *testing.T) {
 		}
 		other := lot.Host{Node: "moe", Incarnation: 3}
 		for range 2 { // bootstrapping a second time must change nothing
-			found(larry, 256, 7)
-			found(gary, 12, 50)
+			bootstrap(larry, 256, 7)
+			bootstrap(gary, 12, 50)
 		}
 		if larry.OwnChanges() != 2 || larry.AdoptCluster() {
 			t.Errorf("alone, larry has made %d changes", larry.OwnChanges())

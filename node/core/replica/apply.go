@@ -15,7 +15,7 @@ import (
 func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Receipt, err error) {
 	e := event.Applied{Via: event.Log, From: by.Node}
 	if by == s.self {
-		e = event.Applied{Via: s.wayOf(r)}
+		e = event.Applied{Via: s.mechanismOf(r)}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

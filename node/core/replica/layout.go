@@ -59,17 +59,17 @@ func marshal(m proto.Message) []byte {
 	return b
 }
 
-// Site returns the lot's settings and gate claims without locking. The caller must not modify the result.
+// Layout returns the lot's settings and gate claims without locking. The caller must not modify the result.
 func (s *Store) Layout() lot.Layout { return *s.layout.Load() }
 
 func readLayout(d *crdt.Document) lot.Layout {
-	s := lot.Layout{Gates: setting(d, keyGates), Spaces: setting(d, keySpaces), Claims: make(map[lot.GateID][]lot.Claim)}
+	layout := lot.Layout{Gates: setting(d, keyGates), Spaces: setting(d, keySpaces), Claims: make(map[lot.GateID][]lot.Claim)}
 	for g := lot.GateID(1); int(g) <= lot.MaxGates; g++ {
 		if all := claims(d, g); len(all) > 0 {
-			s.Claims[g] = all
+			layout.Claims[g] = all
 		}
 	}
-	return s
+	return layout
 }
 
 // claims returns g's current claims, skipping malformed ones. There are several if nodes claimed it concurrently, as in

@@ -16,7 +16,7 @@ import (
 func TestEffectiveSetting(t *testing.T) {
 	type write struct {
 		value     int
-		isInitial bool // from a founding node's configuration, not from a user
+		isInitial bool // from the first node's configuration, not from a user
 	}
 	for _, c := range []struct {
 		name           string

@@ -112,8 +112,8 @@ func (s *Store) makeChanges(r lot.Request, now time.Time) []crdt.Mutation {
 	return ms
 }
 
-// wayOf distinguishes requests from this node's user (Own) from those made on behalf of another node (Served).
-func (s *Store) wayOf(r lot.Request) event.Mechanism {
+// mechanismOf distinguishes requests from this node's user (Own) from those made on behalf of another node (Served).
+func (s *Store) mechanismOf(r lot.Request) event.Mechanism {
 	if r.For != "" && r.For != s.self.Node {
 		return event.Served
 	}

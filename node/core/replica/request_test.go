@@ -149,7 +149,7 @@ func TestRequestsEqualModel(t *testing.T) {
 // whether the user was local or remote. Requests for several vehicles must not emit a Refusal.
 func TestRequestsAreAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
-	found(l, 12, 1)
+	bootstrap(l, 12, 1)
 	var refusals []event.Refusal
 	var steps []event.Applied
 	bus.Refusal.Attach(func(r event.Refusal) { refusals = append(refusals, r) })
@@ -210,7 +210,7 @@ func TestRequestsAreAnnounced(t *testing.T) {
 // Applied.Over must be the number of vehicles over capacity if the change increased that number, and 0 otherwise.
 func TestOverbookingIsAnnounced(t *testing.T) {
 	l, bus := newTestLedger("larry")
-	found(l, 12, 2)
+	bootstrap(l, 12, 2)
 	var over []int
 	bus.Applied.Attach(func(a event.Applied) { over = append(over, a.Over) })
 	for _, m := range []lot.Movement{
@@ -231,7 +231,7 @@ func TestOverbookingIsAnnounced(t *testing.T) {
 func TestRequestsWaitForAcks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newTestLedger("larry")
-		found(l, 1, 100)
+		bootstrap(l, 1, 100)
 		have, asked := 0, 0
 		var pushed []crdt.Mutation
 		l.Connect(testkit.Pusher[crdt.Mutation]{

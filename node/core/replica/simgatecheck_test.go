@@ -72,7 +72,7 @@ func (w *simWorld) checkGates(up []*simReplica) {
 				w.fail("gate %d runs on %v, but on %v the winning claim is %+v, %v", g, owner, r.self, c, ok)
 			}
 			if h := gates.Owners(readLayout(r.doc), gates.Live(r.view))[g]; h != owner {
-				w.fail("gate %d runs on %v, but %v lists %v as its holder", g, owner, r.self, h)
+				w.fail("gate %d runs on %v, but %v lists %v as its owner", g, owner, r.self, h)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func TestAnswersAreComplete(t *testing.T) {
 		{"an empty lot", 100, 0, false},
 		{"a few changes", 100, 30, false},
 		{"several messages with changes", 40_000, 32_000, false},
-		{"a whole state", 100, 10_000, true},
+		{"a full state", 100, 10_000, true},
 	} {
 		r := newAnswerer(c.log, c.vehicles)
 		for _, kind := range []*wire.PullRequest{{}, {Own: true}, {News: true}} {
@@ -86,7 +86,7 @@ func TestAnswersAreComplete(t *testing.T) {
 				r.leaving.Store(false)
 				messages, isBehind := pull(t, r, d, kind)
 				if want := c.needsState && (kind.GetOwn() || kind.GetNews()); isBehind != want {
-					t.Fatalf("the caller needs a whole state: %v, want %v", isBehind, want)
+					t.Fatalf("the caller needs a full state: %v, want %v", isBehind, want)
 				}
 				for sent := range messages {
 					count, failure := 0, errors.New("the connection broke")

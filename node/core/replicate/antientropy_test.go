@@ -20,7 +20,7 @@ func (silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // anti-entropy must keep running.
 func TestRegularPullsPassStuckOnes(t *testing.T) {
 	inMesh(t, maxPulls+2, func(c *Config) { c.Interval = 20 * time.Millisecond }, func(t *testing.T, m *mesh) {
-		m.lose(func(way string) bool { return way == "gossip" })
+		m.lose(func(via string) bool { return via == "gossip" })
 		self, writer := m.nodes[0], m.nodes[maxPulls+1]
 		for _, silent := range m.nodes[1 : maxPulls+1] {
 			self.mu.Lock()

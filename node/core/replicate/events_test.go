@@ -118,7 +118,8 @@ func TestDeltasAreAnnounced(t *testing.T) {
 		}
 		events.drain()
 		pull()
-		wantEvents("a whole state", "larry sent 1 by state, 0 changes, some bytes", "moe applied 0 by state", "moe merged by state: 1 new, 0 known, 0 forged, some bytes", "moe pulled: state")
+		wantEvents("a full state", "larry sent 1 by state, 0 changes, some bytes", "moe applied 0 by state",
+			"moe merged by state: 1 new, 0 known, 0 forged, some bytes", "moe pulled: state")
 		pull()
 		wantEvents("nothing", "moe pulled: same")
 		two := enter("one", "two")

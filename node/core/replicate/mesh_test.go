@@ -29,20 +29,20 @@ type mesh struct {
 	nodes []*meshNode
 
 	mu     sync.Mutex
-	isLost func(way string) bool // if nil, nothing is dropped
+	isLost func(via string) bool // if nil, nothing is dropped
 }
 
 // lose makes the mesh drop a message whenever isLost returns true. isLost is passed "gossip", "push" or "pull".
-func (m *mesh) lose(isLost func(way string) bool) {
+func (m *mesh) lose(isLost func(via string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.isLost = isLost
 }
 
-func (m *mesh) loses(way string) bool {
+func (m *mesh) loses(via string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.isLost != nil && m.isLost(way)
+	return m.isLost != nil && m.isLost(via)
 }
 
 // A meshNode is a replicator in a mesh. It doubles as that replicator's peer list and gossip transport.

@@ -40,7 +40,7 @@ func TestReplicasBecomeEqual(t *testing.T) {
 			}
 			inMesh(t, nodes, func(cfg *Config) { cfg.Direct = c.isDirect }, func(t *testing.T, m *mesh) {
 				random := rand.New(rand.NewPCG(1, 1))
-				m.lose(func(way string) bool { return random.IntN(100) < c.loses[way] })
+				m.lose(func(via string) bool { return random.IntN(100) < c.loses[via] })
 				for round := range 2 {
 					writers := m.nodes
 					if c.size > 100 {

@@ -98,7 +98,7 @@ func TestLimitsOfFaults(t *testing.T) {
 			_, _, _, err := larry.Heal(t.Context(), s)
 			_, _, failed := larry.HealProcesses(t.Context(), s)
 			if (err == nil) != (failed == nil) {
-				t.Errorf("Heal returned %v, and Mend %v", err, failed)
+				t.Errorf("Heal returned %v, and HealProcesses %v", err, failed)
 			}
 			return err
 		}

@@ -20,7 +20,7 @@ func TestDifferenceOfStates(t *testing.T) {
 			return replica.New(lot.Host{Node: name, Incarnation: 1}, logSize, time.Now, new(event.Bus))
 		}
 		larry, gary := newReplica("larry", logSizes[0]), newReplica("gary", logSizes[1])
-		isWhole := slices.Contains(logSizes[:], 1)
+		wantFullState := slices.Contains(logSizes[:], 1)
 		enter := func(l *replica.Store, plates ...lot.Plate) {
 			for _, p := range plates {
 				l.Update(func(d *crdt.Document) []crdt.Mutation { return []crdt.Mutation{d.Enter(time.Now(), p, 12)} })
@@ -74,8 +74,8 @@ func TestDifferenceOfStates(t *testing.T) {
 				if diff.There.None() {
 					t.Errorf("%s: There.None() = true, want false because the local replica is missing changes", where)
 				}
-				if diff.IsFullState != isWhole {
-					t.Errorf("%s: Whole = %v, want %v", where, diff.IsFullState, isWhole)
+				if diff.IsFullState != wantFullState {
+					t.Errorf("%s: IsFullState = %v, want %v", where, diff.IsFullState, wantFullState)
 				}
 				if want := ours.Digest(); diff.Ours != want {
 					t.Errorf("%s: Ours = %x, want the local digest %x", where, diff.Ours[:], want[:])

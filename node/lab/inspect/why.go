@@ -8,7 +8,7 @@ import (
 	"parking/node/event"
 )
 
-// Additional [event.Way] values that appear only in query results.
+// Additional [event.Mechanism] values that appear only in query results.
 const (
 	Pushed      event.Mechanism = "event"   // pushed, either by gossip or directly
 	Forgotten   event.Mechanism = "unknown" // the record of its arrival has been overwritten
@@ -39,7 +39,7 @@ type Account struct {
 	Plate      lot.Plate
 	In         bool           // the vehicle is parked
 	Changes    []TracedChange // its entries and exits, in ascending order of rank
-	IsComplete bool           // Stories is known to be complete
+	IsComplete bool           // false if some may be missing from Changes
 }
 
 // Why returns the entries and exits that determine whether p is in the local replica. It fails with [lot.Absent] if it
@@ -53,19 +53,19 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 	i.cfg.Replica.View(func(d *crdt.Document) { traces, a.IsComplete = d.Traces(p) })
 	for _, t := range traces {
 		c := TracedChange{Trace: t, Fate: Superseded}
-		c.Via, c.Overtaken = i.wayOf(t.Dot, t.Seen)
+		c.Via, c.Overtaken = i.mechanismOf(t.Dot, t.Seen)
 		if t.Kind == crdt.Exit {
 			c.Fate = Done
 		}
 		a.Changes = append(a.Changes, c)
 	}
 	for n := len(a.Changes) - 1; n >= 0; n-- { // the highest-ranked live entry wins
-		switch s := &a.Changes[n]; {
-		case !s.Live:
+		switch c := &a.Changes[n]; {
+		case !c.Live:
 		case a.In:
-			s.Fate = Conflict
+			c.Fate = Conflict
 		default:
-			s.Fate = Live
+			c.Fate = Live
 			a.In = true
 		}
 	}
@@ -78,9 +78,9 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 	return a, lot.Refuse(lot.Absent, `nothing is known of %s here, and older changes are no longer known; "read" lists the vehicles`, p)
 }
 
-// wayOf returns how a change arrived and whether it was already superseded by then. isSeen means that the replica has
-// it. A seen change that was never recorded must have come in a full state.
-func (i *Inspector) wayOf(dot crdt.Dot, isSeen bool) (via event.Mechanism, isOvertaken bool) {
+// mechanismOf returns how a change arrived and whether it was already superseded by then. isSeen means that the
+// replica has it. A seen change that was never recorded must have come in a full state.
+func (i *Inspector) mechanismOf(dot crdt.Dot, isSeen bool) (via event.Mechanism, isOvertaken bool) {
 	found, _, hasWrapped := i.arrived.find(lot.ChangeID{Host: dot.Replica.Host(), Seq: dot.Seq})
 	switch {
 	case !isSeen:

@@ -27,7 +27,7 @@ func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 	})
 }
 
-// deliveries lists ways in which a remote change can arrive, and how the "why" command labels each one.
+// deliveries lists the ways in which a remote change can arrive, and how the "why" command labels each one.
 var deliveries = []struct{ via, why event.Mechanism }{
 	{event.Gossip, Pushed}, {event.Fanout, Pushed}, {event.Pull, event.Pull}, {event.Answer, event.Answer},
 }
@@ -41,7 +41,7 @@ func TestAccountOfPlate(t *testing.T) {
 	if a, err := inspector.Why(t.Context(), "A"); lot.CodeOf(err) != lot.Absent || a.In || !a.IsComplete {
 		t.Errorf("an unknown plate: %+v, %v", a, err)
 	}
-	var ways []event.Mechanism
+	var mechanisms []event.Mechanism
 	var fates []Fate
 	check := func(isIn bool) {
 		t.Helper()
@@ -49,16 +49,17 @@ func TestAccountOfPlate(t *testing.T) {
 		if err != nil || a.In != isIn || a.Plate != "A" || !a.IsComplete {
 			t.Errorf("the account is %+v, %v", a, err)
 		}
-		var gotWays []event.Mechanism
+		var gotMechanisms []event.Mechanism
 		var gotFates []Fate
-		for _, s := range a.Changes {
-			gotWays, gotFates = append(gotWays, s.Via), append(gotFates, s.Fate)
-			if route := inspector.route(s.Dot); route.Via != s.Via {
-				t.Errorf("the route names the way %s, and Why %s", route.Via, s.Via)
+		for _, c := range a.Changes {
+			gotMechanisms = append(gotMechanisms, c.Via)
+			gotFates = append(gotFates, c.Fate)
+			if route := inspector.route(c.Dot); route.Via != c.Via {
+				t.Errorf("route reports Via = %q, but Why reports %q", route.Via, c.Via)
 			}
 		}
-		if !slices.Equal(gotWays, ways) || !slices.Equal(gotFates, fates) {
-			t.Errorf("the account has %v and %v, want %v and %v", gotWays, gotFates, ways, fates)
+		if !slices.Equal(gotMechanisms, mechanisms) || !slices.Equal(gotFates, fates) {
+			t.Errorf("the account has %v and %v, want %v and %v", gotMechanisms, gotFates, mechanisms, fates)
 		}
 	}
 	now := time.Now().Add(-time.Hour)
@@ -70,7 +71,7 @@ func TestAccountOfPlate(t *testing.T) {
 				if _, err := larry.Record(t.Context(), lot.Request{For: user, Movements: []lot.Movement{{Plate: "A", Gate: 11, Out: out}}}); err != nil {
 					t.Fatal(err)
 				}
-				ways, fates = append(ways, via), append(fates, Live)
+				mechanisms, fates = append(mechanisms, via), append(fates, Live)
 				if out {
 					fates[len(fates)-2], fates[len(fates)-1] = Superseded, Done
 				}
@@ -79,12 +80,12 @@ func TestAccountOfPlate(t *testing.T) {
 		}
 		var entries []crdt.Mutation
 		for i, c := range deliveries { // concurrent entries from different nodes
-			d := crdt.New(crdt.NewReplica(fmt.Sprint("node", len(ways), i), 1), 10)
+			d := crdt.New(crdt.NewReplica(fmt.Sprint("node", len(mechanisms), i), 1), 10)
 			entries = append(entries, d.Enter(tick().Add(2*time.Hour), "A", 12))
 			if err := larry.Merge(entries[i:], replica.Delivery{Via: c.via}); err != nil {
 				t.Fatal(err)
 			}
-			ways, fates = append(ways, c.why), append(fates, Live)
+			mechanisms, fates = append(mechanisms, c.why), append(fates, Live)
 			if i > 0 {
 				fates[len(fates)-2] = Conflict
 			}
@@ -96,7 +97,7 @@ func TestAccountOfPlate(t *testing.T) {
 		for i := range deliveries {
 			fates[len(fates)-1-i] = Superseded
 		}
-		ways, fates = append(ways, event.Own), append(fates, Done)
+		mechanisms, fates = append(mechanisms, event.Own), append(fates, Done)
 		check(false)
 	}
 
@@ -125,10 +126,10 @@ func TestAccountOfPlate(t *testing.T) {
 			continue
 		}
 		if got := a.Changes[0].Via; got != want[0] {
-			t.Errorf("%s: the entry has Way = %q, want %q", call, got, want[0])
+			t.Errorf("%s: the entry has Via = %q, want %q", call, got, want[0])
 		}
 		if got := a.Changes[1].Via; got != want[1] {
-			t.Errorf("%s: the exit has Way = %q, want %q", call, got, want[1])
+			t.Errorf("%s: the exit has Via = %q, want %q", call, got, want[1])
 		}
 		if got, want := a.Changes[0].Overtaken, i == 1; got != want {
 			t.Errorf("%s: the entry has Overtaken = %v, want %v", call, got, want)
@@ -143,6 +144,6 @@ func TestAccountOfPlate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if a, err := inspector.Why(t.Context(), "C"); err != nil || len(a.Changes) != 1 || a.Changes[0].Via != event.State {
-		t.Errorf("a vehicle in a whole state: %+v, %v", a, err)
+		t.Errorf("a vehicle in a full state: %+v, %v", a, err)
 	}
 }

@@ -146,7 +146,7 @@ func TestChanges(t *testing.T) {
 			other.Plate = "B"
 			h.receive(&other)
 		}, map[string]Level{"lost": Broken, "converged": Broken}, "lost", "A"},
-		{"the settings of the earlier founder win", func(w *cluster, l, g, h *node) {
+		{"the earlier initial settings win", func(w *cluster, l, g, h *node) {
 			time.Sleep(time.Second)
 			n := w.start("curly")
 			c, d := n.set("spaces", 7, true), n.set("gates", 2, true)
@@ -155,7 +155,7 @@ func TestChanges(t *testing.T) {
 			}
 			n.merge(l)
 		}, map[string]Level{"lost": "", "converged": ""}, "", ""},
-		{"two nodes found the lot at once", func(w *cluster, l, g, h *node) {
+		{"two nodes bootstrap the lot at once", func(w *cluster, l, g, h *node) {
 			n, m := w.start("curly"), w.start("moe")
 			all := []*mutation{n.set("spaces", 7, true), m.set("spaces", 8, true)}
 			for _, o := range w.nodes {
@@ -163,7 +163,7 @@ func TestChanges(t *testing.T) {
 				o.merge(l)
 			}
 		}, map[string]Level{"lost": "", "converged": ""}, "", ""},
-		{"a later setting wins over the founding one", func(w *cluster, l, g, h *node) {
+		{"a later setting wins over the initial one", func(w *cluster, l, g, h *node) {
 			s := g.set("spaces", 7, false)
 			time.Sleep(time.Second)
 			n := w.start("curly")

@@ -124,10 +124,10 @@ func (n *node) setting(name string) int {
 		if c.Kind != history.Set || c.Setting.Name != name || n.removed[d] {
 			continue
 		}
-		switch founder := c.Setting.Initial; {
-		case best == nil, best.Setting.Initial && !founder:
+		switch isInitial := c.Setting.Initial; {
+		case best == nil, best.Setting.Initial && !isInitial:
 			best = c
-		case best.Setting.Initial == founder && (c.compareRank(best) > 0) != founder:
+		case best.Setting.Initial == isInitial && (c.compareRank(best) > 0) != isInitial:
 			best = c
 		}
 	}

@@ -59,10 +59,10 @@ func (n *node) runCommand(r *rand.Rand, plates int) {
 // survivors merge their states.
 func (w *cluster) runRandomSession(r *rand.Rand) {
 	nodes, plates := 2+r.IntN(4), 2+r.IntN(8)
-	founders := 1 + r.IntN(2)
+	bootstrappers := 1 + r.IntN(2)
 	for i := range nodes {
 		n := w.start(fmt.Sprint("n", i))
-		if i < founders {
+		if i < bootstrappers {
 			n.set("spaces", 1+r.IntN(plates), true)
 			n.set("gates", 1, true)
 			time.Sleep(time.Duration(r.IntN(2)) * time.Millisecond)

@@ -149,7 +149,7 @@ func (t *Tracer) gateEvent(g event.Gate) *Event {
 		return nil // the supervisor restarts it immediately
 	}
 	e := &Event{Kind: KindGate, Gates: []lot.GateID{g.Gate}, On: new(g.Transition == event.Started)}
-	// The winning claim records why the gate runs here. Bus listeners must not block, but Site is lock-free.
+	// The winning claim records why the gate runs here. Bus listeners must not block, but Layout is lock-free.
 	if claims := t.Ledger.Layout().Claims[g.Gate]; *e.On && len(claims) > 0 {
 		e.Why = slices.MaxFunc(claims, lot.Claim.Compare).Reason
 	}

@@ -71,7 +71,7 @@ type Event struct {
 	Life string `json:"life,omitempty"` // identifies the process, such as larry/5677abcd
 
 	By      string      `json:"by,omitempty"`      // for a change, "own" or "served"; for a fault, the node where it was typed
-	Lane    string      `json:"lane,omitempty"`    // how the changes arrived: an event.Way, or LaneSeveral
+	Lane    string      `json:"lane,omitempty"`    // how the changes arrived: an event.Mechanism, or LaneSeveral
 	Sent    Millis      `json:"sent,omitempty"`    // when the changes were sent or requested, or the command started
 	Made    []LotChange `json:"made,omitempty"`    // the changes applied
 	Dots    []string    `json:"dots,omitempty"`    // ranges such as larry/5677abcd:100-299 if aggregated

@@ -130,7 +130,7 @@ func TestBatchIsLimited(t *testing.T) {
 			}
 			all := test.steps * test.changes
 			e := events[0]
-			where := fmt.Sprintf("aggregating %d steps of %d changes (way %q)", test.steps, test.changes, via)
+			where := fmt.Sprintf("aggregating %d steps of %d changes (via %q)", test.steps, test.changes, via)
 			if len(events) != 1 {
 				t.Errorf("%s: got %d events, want 1", where, len(events))
 				continue

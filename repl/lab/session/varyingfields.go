@@ -58,8 +58,8 @@ func (st *runState) maskValue(v gjson.Result, name string, parent gjson.Result) 
 	return "{" + strings.Join(parts, ",") + "}"
 }
 
-// deterministicWay matches the values of "way" (how a change reached a node) that don't depend on a race.
-var deterministicWay = regexp.MustCompile(`^(?:own|served|log|)$`)
+// deterministicMechanism matches the values of "way" (how a change reached a node) that don't depend on a race.
+var deterministicMechanism = regexp.MustCompile(`^(?:own|served|log|)$`)
 
 // varies reports whether v is nondeterministic. It is the JSON counterpart of masks.
 func (st *runState) varies(v gjson.Result, name string, parent gjson.Result) bool {
@@ -69,7 +69,7 @@ func (st *runState) varies(v gjson.Result, name string, parent gjson.Result) boo
 	case slices.Contains(varyingFields, name):
 		return true
 	case name == "way", name == "from" && parent.Get("way").Exists():
-		return !deterministicWay.MatchString(parent.Get("way").Str)
+		return !deterministicMechanism.MatchString(parent.Get("way").Str)
 	case name == "lag":
 		return !st.hasConverged
 	case name == "epoch":
