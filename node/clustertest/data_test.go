@@ -397,7 +397,7 @@ func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) 
 }
 
 // A joining node that catches up through a full state transfer must write that state to disk.
-func TestWholeStateReachesDisk(t *testing.T) {
+func TestFullStateReachesDisk(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry", func(c *node.Config) { c.Tuning.LogSize = 2 })
 		for i := range 10 {

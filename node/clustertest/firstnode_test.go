@@ -34,7 +34,7 @@ func startClass(t *testing.T, l *lab) (d *disks, restart func(name string) *test
 	return d, restart
 }
 
-func gateHolders(n *testNode) map[lot.GateID]lot.Host {
+func gateOwners(n *testNode) map[lot.GateID]lot.Host {
 	return gates.Owners(n.Replica.Layout(), n.View.Live())
 }
 
@@ -52,10 +52,10 @@ func TestFirstNodeReturnsGates(t *testing.T) {
 				stop(l, d)
 				l.settled(10 * time.Second)
 				time.Sleep(time.Duration(l.rand.Int64N(int64(5 * time.Second))))
-				before := gateHolders(l.get("gary"))
+				before := gateOwners(l.get("gary"))
 				larry := restart("larry")
 				l.settled(10 * time.Second)
-				if after := gateHolders(larry); !maps.Equal(after, before) {
+				if after := gateOwners(larry); !maps.Equal(after, before) {
 					t.Errorf("the gates have moved from %v to %v", before, after)
 				}
 			})

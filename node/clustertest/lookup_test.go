@@ -158,7 +158,7 @@ func TestLookupIntervals(t *testing.T) {
 		begin := time.Now()
 		larry := l.start("larry", searchWith(b))
 		if took := time.Since(begin); took < 2*time.Second || took > 5*time.Second {
-			t.Errorf("named alone, it founded after %v, want about 3s", took)
+			t.Errorf("named alone, it bootstrapped after %v, want about 3s", took)
 		}
 		between := func(least, most time.Duration) {
 			t.Helper()
@@ -273,7 +273,7 @@ func (l *lab) areReady(names ...string) bool {
 
 // Nodes that bootstrapped separately must merge into one cluster once the DNS name lists them all, with no vehicle lost
 // and one owner per gate.
-func TestFoundersMerge(t *testing.T) {
+func TestBootstrappedLotsMerge(t *testing.T) {
 	inLabs(t, 10, func(t *testing.T, l *lab) {
 		b := &fakeDNS{addrs: []string{"10.0.0.1:9999"}}
 		begin := time.Now()
@@ -286,7 +286,7 @@ func TestFoundersMerge(t *testing.T) {
 			n := l.await(l.get(name))
 			if name == "larry" {
 				if took := time.Since(begin); took < 9*time.Second || took > 11*time.Second {
-					t.Errorf("larry founded after %v, want 10s", took)
+					t.Errorf("larry bootstrapped after %v, want 10s", took)
 				}
 			}
 			if len(n.RunsHere()) != 4 || n.countNotices("starting alone") != 1 {

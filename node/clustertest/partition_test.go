@@ -136,7 +136,7 @@ func TestRepeatedNetworkSplits(t *testing.T) {
 
 // If zed bootstraps alone because its --join address is unreachable, it must adopt the cluster's settings and gate owners
 // when it finally connects, even though it is older and its name would win a tie. Its vehicles must survive the merge.
-func TestLoneFounderAdoptsSettings(t *testing.T) {
+func TestLoneNodeAdoptsSettings(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		skew := []time.Duration{0, -time.Hour, time.Hour}[l.rand.IntN(3)]
 		t.Logf("zed's clock is off by %v", skew)

@@ -100,11 +100,11 @@ func (s *sim) checkCalmAnswer(x *request) {
 }
 
 // A node must not bootstrap a Raft group while it knows of a running node that has the lot.
-func (s *sim) checkBootstrap(founder *testNode) {
+func (s *sim) checkBootstrap(first *testNode) {
 	for _, n := range s.running() {
-		m, _ := founder.View.Find(n.Name())
+		m, _ := first.View.Find(n.Name())
 		if hasResident(n) && m.Host() == n.Self {
-			s.failf("one lot", "%s founds a group, although %s has the lot, and is listed as %q", founder.Name(), n.Name(), m.Status)
+			s.failf("one lot", "%s bootstraps a group, although %s has the lot, and is listed as %q", first.Name(), n.Name(), m.Status)
 		}
 	}
 }

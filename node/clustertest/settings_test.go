@@ -175,7 +175,7 @@ func TestJoinerAdoptsSettings(t *testing.T) {
 		l.settled(3 * time.Second)
 		for _, n := range []*testNode{larry, gary} {
 			if n.Gates() != 4 || n.Spaces().Total != 10 {
-				t.Errorf("%s has gates %d, spaces %d; the founder had 4 and 10", n.Name(), n.Gates(), n.Spaces().Total)
+				t.Errorf("%s has gates %d, spaces %d; the first node had 4 and 10", n.Name(), n.Gates(), n.Spaces().Total)
 			}
 		}
 		got := gary.received(node.Notice)

@@ -42,7 +42,7 @@ func TestJoinerReceivesFullState(t *testing.T) {
 		}
 		l.settled(2 * time.Second)
 		if got := gary.received(node.VehicleCame, node.VehicleLeft); len(got) > 0 {
-			t.Errorf("%d single events about a whole state", len(got))
+			t.Errorf("%d single events about a full state", len(got))
 		}
 		if got, _ := l.gatesPerNode(); got["larry"] != 4 {
 			t.Errorf("gates run on %v: a joiner takes none", got)
