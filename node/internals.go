@@ -43,6 +43,9 @@ func (n *Node) Internals() Internals {
 	return Internals{n, parts{n.core, n.faults, n.rotations, n.inspector}}
 }
 
+// Core returns the cluster member that the node wraps.
+func (n Internals) Core() *core.Node { return n.core }
+
 // Story returns a script that replays the cluster's history, for use with "parking demo".
 func (n Internals) Story(ctx context.Context) (string, error) { return n.auditor.Story(ctx) }
 

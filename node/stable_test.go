@@ -11,6 +11,7 @@ import (
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/verdict"
+	"parking/node/nodetest"
 )
 
 // With the program and the examples in docs/go-programs.md, this is the stable API. The file only has to compile.
@@ -49,6 +50,19 @@ var _ interface {
 	Verdict(context.Context) (verdict.Report, error)
 } = (*node.Node)(nil)
 
+var _ interface {
+	Start(string, ...func(*node.Config)) *node.Node
+	Restart(string) *node.Node
+	Stop(string)
+	Crash(string)
+	Partition(...[]string)
+	Heal()
+	AwaitMembers(int, ...string)
+	AwaitGates(...string)
+	AwaitConverged(...string)
+	Verdict() verdict.Report
+} = (*nodetest.Cluster)(nil)
+
 var _ = node.Config{
 	Name: "", Cluster: "", Keys: nil, Network: nil, Join: []string{}, MustJoin: true,
 	Gates: node.Setting{Value: 4}, Spaces: node.Setting{Value: 100}, Ledger: node.RaftLedger, Profile: node.LAN, Push: node.Fanout,
@@ -58,6 +72,8 @@ var _ = node.Config{
 
 var _ = []any{
 	node.Ledger, node.Laptop, node.Gossip, node.WithAck, new(node.NameTakenError), new(node.UnreachableError),
+	nodetest.Run, nodetest.WithDisk,
+	[]verdict.Level{verdict.Kept, verdict.Allowed, verdict.Inconclusive, verdict.Broken},
 	lot.CodeOf, []lot.Code{lot.Full, lot.Present, lot.Absent, lot.Unknown, lot.Unreachable, lot.Usage},
 	lot.Movement{Plate: "", Gate: 1, Out: true}, node.Selection{All: true, Nodes: []string{}},
 	[]node.Kind{node.NodeJoined, node.NodeLeft, node.NodeFailed, node.VehicleCame, node.VehicleLeft},
@@ -65,6 +81,7 @@ var _ = []any{
 	func(v lot.Vehicle) []any { return []any{v.Plate, v.Gate, v.Node, v.Since} },
 	func(r node.Reading) []any { return []any{r.Spaces, r.Vehicles("")} },
 	func(m node.Member) []any { return []any{m.Name, m.Addr, m.Status} },
+	func(g node.GateState) []any { return []any{g.Gate, g.Owners} },
 	func(c node.Comparison) [][]string { return [][]string{c.Same, c.Differ, c.NoAnswer} },
 	func(e node.Event) []any { return []any{e.Kind, e.Node, e.Plate, e.Gate} },
 	func(r verdict.Report) []any { return []any{r.Outcome, r.Checks[0].Name, r.Checks[0].Worst()} },

@@ -1,5 +1,5 @@
 // Package clustertest tests whole clusters of real nodes with real Serf, nearly always on a simulated network in
-// virtual time. Start with the harness in lab_test.go.
+// virtual time. Start with the harness in lab_test.go, which builds on package nodetest.
 //
 // # Long runs of the random tests
 //

@@ -52,7 +52,8 @@ func (c *Cluster) Heal() {
 }
 
 // Verdict checks everything that has happened, on crashed nodes too, against the ledger's guarantees. It doesn't fail the
-// test on a bad result, so look at the report; see [node.Node.Verdict].
+// test on a bad result, so compare the report's Outcome with [verdict.Kept]. What the ledger allows, such as a change that
+// a CRDT node lost in a crash, shows only in the report's Checks. See [node.Node.Verdict].
 func (c *Cluster) Verdict() verdict.Report {
 	c.t.Helper()
 	report, err := c.running()[0].Verdict(c.t.Context())

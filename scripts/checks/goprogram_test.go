@@ -46,18 +46,23 @@ func TestGoProgramInManual(t *testing.T) {
 	}
 
 	var printed string
-	for _, block := range regexp.MustCompile("(?ms)^```(sh|go)\n(.*?)^```$").FindAllStringSubmatch(page, -1) {
-		if block[1] == "go" {
-			save("main.go", block[2])
+	blocks := regexp.MustCompile("(?ms)(?:Save this as `(\\S+)`:\n\n)?^```(?:sh|go)\n(.*?)^```$")
+	for _, block := range blocks.FindAllStringSubmatch(page, -1) {
+		if name := block[1]; name != "" {
+			save(name, block[2])
 		} else {
 			printed += run(block[2])
 		}
 	}
-	if claim := "It prints `" + strings.TrimSpace(printed) + "`"; !strings.Contains(page, claim) {
-		t.Errorf("the manual's steps printed %q, want what the manual says", printed)
+	byProgram, byTest, _ := strings.Cut(printed, "\n")
+	if claim := "It prints `" + byProgram + "`"; !strings.Contains(page, claim) {
+		t.Errorf("the manual's program printed %q, want what the manual says", byProgram)
+	}
+	if !strings.HasPrefix(byTest, "PASS\n") {
+		t.Errorf("the manual's test printed %q, want PASS", byTest)
 	}
 
-	lookups := regexp.MustCompile(`go doc parking[\w/. ]+`).FindAllString(page+readRepoFile(t, "node/doc.go"), -1)
+	lookups := regexp.MustCompile(`go doc (-all )?parking[\w/. ]+`).FindAllString(page+readRepoFile(t, "node/doc.go"), -1)
 	if len(lookups) < 3 {
 		t.Errorf(`found the "go doc" commands %q, want at least three`, lookups)
 	}
