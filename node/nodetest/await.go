@@ -67,7 +67,8 @@ func (c *Cluster) checkJoined(newcomer, p *process) (holds bool, state string) {
 	if status.Awaits != "" {
 		state += "; " + status.Awaits
 	}
-	return isCut || haveMet && !status.Group.IsJoining, state
+	isJoining := p.Joiner.IsJoining() || status.Group.IsJoining
+	return isCut || haveMet && !isJoining, state
 }
 
 // await polls until check holds for all the named nodes in one round. check also describes what it found.

@@ -3,6 +3,7 @@ package nodetest
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"parking/node"
 	"parking/node/lab/fault"
@@ -13,10 +14,12 @@ import (
 // form one more side. The cuts last until [Cluster.Heal], even if their nodes restart, but a node that is first started
 // later reaches all sides.
 //
-// The nodes take a few seconds to notice, and Raft then elects a new leader if necessary. To wait for that, call
+// Like [Cluster.Crash], it first lets recent changes spread. The nodes then take a few seconds to notice the cut. Until
+// they do, a Raft write on the minority's side fails with the code "unknown" rather than being refused. To wait, call
 // [Cluster.AwaitMembers] or [Cluster.AwaitGates] with the names on one side.
 func (c *Cluster) Partition(sides ...[]string) {
 	c.t.Helper()
+	time.Sleep(leadTime)
 	listed := slices.Concat(sides...)
 	rest := slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return slices.Contains(listed, name) })
 	sides = slices.DeleteFunc(slices.Concat(sides, [][]string{rest}), func(side []string) bool { return len(side) == 0 })
@@ -52,8 +55,17 @@ func (c *Cluster) Heal() {
 }
 
 // Verdict checks everything that has happened, on crashed nodes too, against the ledger's guarantees. It doesn't fail the
-// test on a bad result, so compare the report's Outcome with [verdict.Kept]. What the ledger allows, such as a change that
-// a CRDT node lost in a crash, shows only in the report's Checks. See [node.Node.Verdict].
+// test on a bad result, so look at the report, whose type is in [parking/node/lab/verdict]:
+//
+//	report := c.Verdict()
+//	if report.Outcome != verdict.Kept {
+//		t.Errorf("the ledger may have broken a promise: %+v", report)
+//	}
+//	for _, check := range report.Checks {
+//		if check.Name == "lost" && check.Worst() == verdict.Allowed {
+//			t.Log("lost a change, which the CRDT ledger allows")
+//		}
+//	}
 func (c *Cluster) Verdict() verdict.Report {
 	c.t.Helper()
 	report, err := c.running()[0].Verdict(c.t.Context())

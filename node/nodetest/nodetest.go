@@ -21,6 +21,8 @@
 //
 // Raft accepts writes once a second node has started, and needs a third to survive a failure.
 //
+// Goroutine scheduling and Serf's random choices still vary between runs, so wait for a condition before you check it.
+//
 // Run "go doc parking/node/nodetest Cluster" for the methods.
 package nodetest
 
@@ -28,11 +30,16 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"parking/node"
 	"parking/node/disk"
 	"parking/node/nodetest/machine"
 )
+
+// leadTime passes before a crash or a partition. Without it, a change made just before would race with the fault, and
+// reach the other nodes only in some runs.
+const leadTime = 100 * time.Millisecond
 
 // A Cluster is a set of nodes on one simulated machine. Its methods fail the test if they can't do their job, so call
 // them only from the test's goroutine. Any goroutine may use the nodes.
@@ -83,6 +90,8 @@ func (c *Cluster) Start(name string, changes ...func(*node.Config)) *node.Node {
 
 // Restart starts a node again with the same address, configuration and disk, and waits as [Cluster.Start] does. If the
 // node is still running, Restart stops it first. Use the result from now on, because the old *node.Node stays stopped.
+//
+// A node without a disk comes back empty, and gets the lot from the others.
 func (c *Cluster) Restart(name string) *node.Node {
 	c.t.Helper()
 	old := c.lookUp(name)
@@ -120,11 +129,12 @@ func (c *Cluster) Stop(name string) {
 // Crash kills a node as kill -9 does, so changes that are only in its memory are lost. The others haven't noticed yet when
 // Crash returns; see [Cluster.AwaitMembers].
 //
-// The node first sends whatever it can. To lose a change for certain, cut the node off with [Cluster.Partition] before
-// making the change.
+// It first lets 100 ms pass, in which recent changes reach the other nodes. To lose a change, cut the node off with
+// [Cluster.Partition] before making it.
 func (c *Cluster) Crash(name string) {
 	c.t.Helper()
 	p := c.running(name)[0]
+	time.Sleep(leadTime)
 	p.SaveHistory() // also waits until the node is idle, so it can't write between the next two steps
 	if p.disk != nil {
 		p.disk = p.disk.AfterKill()

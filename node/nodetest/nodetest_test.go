@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"parking/lot"
 	"parking/node"
@@ -61,7 +63,22 @@ func statusOf(n *node.Node, name string) member.Status {
 	return all[slices.IndexFunc(all, func(m node.Member) bool { return m.Name == name })].Status
 }
 
-// Under Raft, this only works if Start has waited for all three nodes to get their votes.
+// A test that breaks the cluster right after Start must not find Raft with fewer voters than it has started.
+func TestStartWaitsUntilNodesHaveJoined(t *testing.T) {
+	inEachSetup(t, func(t *testing.T, c *nodetest.Cluster, s setup) {
+		nodes := []*node.Node{c.Start("larry", s.apply)}
+		for _, name := range []string{"gary", "harry", "moe"} {
+			nodes = append(nodes, c.Start(name, s.apply))
+			for _, n := range nodes {
+				if ready, why := n.Readiness(); !ready || len(n.Members()) != len(nodes) {
+					t.Errorf("after Start(%q), %s has %d members and waits for %q, want %d members and no wait",
+						name, n.Name(), len(n.Members()), why, len(nodes))
+				}
+			}
+		}
+	})
+}
+
 func TestMajorityWorksThroughPartition(t *testing.T) {
 	inEachSetup(t, func(t *testing.T, c *nodetest.Cluster, s setup) {
 		larry, gary, _ := startThree(c, s)
@@ -106,7 +123,34 @@ func TestCrashLosesOnlyUnsharedMemory(t *testing.T) {
 		if report.Outcome != verdict.Kept || lost.Worst() != want {
 			t.Errorf("verdict: got outcome %s and lost %s, want kept and %s:\n%+v", report.Outcome, lost.Worst(), want, report)
 		}
+		if want == verdict.Allowed && !strings.Contains(lost.Text, "larry died") {
+			t.Errorf("verdict on the lost entry: got %q, want it to say that larry died", lost.Text)
+		}
 	})
+}
+
+// Otherwise a test's result would depend on whether the push or the fault wins the race.
+func TestRecentChangesSpreadBeforeFault(t *testing.T) {
+	for name, fault := range map[string]func(*nodetest.Cluster){
+		"crash":     func(c *nodetest.Cluster) { c.Crash("larry") },
+		"partition": func(c *nodetest.Cluster) { c.Partition([]string{"larry"}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
+				larry, gary := c.Start("larry"), c.Start("gary")
+				for i := range 50 {
+					enter(t, larry, lot.Plate(fmt.Sprint(i)))
+					synctest.Wait()
+				}
+
+				fault(c)
+
+				if got := gary.Spaces().Taken; got != 50 {
+					t.Errorf("gary has %d of the vehicles that entered just before, want all 50", got)
+				}
+			})
+		})
+	}
 }
 
 func TestOnlyDisksSurviveCrashOfAllNodes(t *testing.T) {
