@@ -68,6 +68,9 @@ func (c *Cluster) checkJoined(newcomer, p *process) (holds bool, state string) {
 		state += "; " + status.Awaits
 	}
 	isJoining := p.Joiner.IsJoining() || status.Group.IsJoining
+	if isIntact := len(c.cuts) == 0 && len(c.running()) == len(c.names); isIntact && status.Group.Leader != "" {
+		isJoining = status.Awaits != "" // no vote is reserved for a missing node, though a newcomer may briefly think so
+	}
 	return isCut || haveMet && !isJoining, state
 }
 

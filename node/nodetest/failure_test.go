@@ -81,6 +81,14 @@ func TestFailuresSayWhatHappened(t *testing.T) {
 			func(c *Cluster) { c.Start("larry"); c.Partition([]string{"larry"}) },
 			`all nodes are on one side`,
 		},
+		"restart across an incomplete partition": {
+			func(c *Cluster) { c.Start("moe"); c.Stop("moe"); startSplit(c); c.Restart("moe") },
+			`^can't restart moe behind the partition, which began after it had left`,
+		},
+		"verdict on a lot that is gone": {
+			func(c *Cluster) { c.Start("larry"); c.Crash("larry"); c.Restart("larry"); c.Verdict() },
+			`^the verdict covers only 0 of the 1 stopped processes`,
+		},
 		"partition that nobody remembers": {
 			func(c *Cluster) { startSplit(c); c.Crash("larry"); c.Crash("gary"); c.Restart("larry") },
 			`call Heal first$`,

@@ -48,6 +48,7 @@ type Cluster struct {
 	machine *machine.Machine
 	names   []string // in the order of their first start
 	latest  map[string]*process
+	starts  int                // including restarts
 	cuts    map[[2]string]bool // pairs of names that a partition separates, in both orders
 }
 
@@ -56,6 +57,8 @@ type process struct {
 	*machine.Process
 	changes []func(*node.Config)
 	disk    *disk.Memory // nil without WithDisk
+
+	hasMissedCut bool // it had left when the current partition began, so it would reach all sides
 }
 
 // Run calls f with an empty cluster, and stops all nodes when f returns.
@@ -101,6 +104,9 @@ func (c *Cluster) Restart(name string) *node.Node {
 	if len(c.cuts) > 0 && !c.isAnyRunning() {
 		c.t.Fatalf("can't restart %s behind the partition, which ended with the last running node; call Heal first", name)
 	}
+	if old.hasMissedCut {
+		c.t.Fatalf("can't restart %s behind the partition, which began after it had left; call Heal first, or partition before it stops", name)
+	}
 	<-old.Done()
 	return c.start(name, &process{Process: c.machine.Add(name, old.Port), changes: old.changes, disk: old.disk})
 }
@@ -114,7 +120,9 @@ func (c *Cluster) start(name string, p *process) *node.Node {
 		p.Config.Data = p.disk
 	}
 	p.disk, _ = p.Config.Data.(*disk.Memory)
+	time.Sleep(time.Millisecond) // under Raft, the oldest node's settings win, and age is measured in milliseconds
 	p.Start()
+	c.starts++
 	c.latest[name] = p
 	c.await(name+" to join", nil, func(other *process) (bool, string) { return c.checkJoined(p, other) })
 	return p.Node

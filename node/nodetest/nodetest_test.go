@@ -137,7 +137,7 @@ func TestRecentChangesSpreadBeforeFault(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodetest.Run(t, func(t *testing.T, c *nodetest.Cluster) {
-				larry, gary := c.Start("larry"), c.Start("gary")
+				larry, gary, _ := startThree(c, setup{ledger: node.Ledger})
 				for i := range 50 {
 					enter(t, larry, lot.Plate(fmt.Sprint(i)))
 					synctest.Wait()
@@ -206,6 +206,34 @@ func TestAwaitGatesWaitsForFailover(t *testing.T) {
 
 		if got := witness.GateStates()[0].Owners; len(got) != 1 || got[0] == owner {
 			t.Errorf("after %s crashed, gate 1 is on %v, want one other node", owner, got)
+		}
+	})
+}
+
+func TestPartitionWhileNodeIsStopped(t *testing.T) {
+	inEachSetup(t, func(t *testing.T, c *nodetest.Cluster, s setup) {
+		startThree(c, s)
+		c.Stop("harry")
+
+		c.Partition([]string{"larry"}, []string{"gary"})
+		c.AwaitMembers(1)
+		c.Heal()
+		harry := c.Restart("harry")
+
+		if got := statusOf(harry, "larry"); got != member.Alive {
+			t.Errorf("after Heal and Restart, harry sees larry as %s, want alive", got)
+		}
+	})
+}
+
+func TestFirstNodeSetsTheSize(t *testing.T) {
+	inEachSetup(t, func(t *testing.T, c *nodetest.Cluster, s setup) {
+		c.Start("larry", s.apply, func(cfg *node.Config) { cfg.Spaces.Value = 1 })
+		gary := c.Start("gary", s.apply)
+		c.AwaitConverged()
+
+		if got := gary.Spaces().Total; got != 1 {
+			t.Errorf("the first node was configured with 1 space, but the lot has %d", got)
 		}
 	})
 }
