@@ -27,6 +27,9 @@ func failureOf(c *Cluster, f func(*Cluster)) (message string) {
 }
 
 func TestFailuresSayWhatHappened(t *testing.T) {
+	if testing.Short() {
+		t.Skip("each timeout simulates a minute")
+	}
 	raft := func(cfg *node.Config) { cfg.Ledger = node.RaftLedger }
 	startSplit := func(c *Cluster, changes ...func(*node.Config)) {
 		c.Start("larry", changes...)

@@ -105,7 +105,7 @@ func (c *Cluster) Restart(name string) *node.Node {
 		c.t.Fatalf("can't restart %s behind the partition, which ended with the last running node; call Heal first", name)
 	}
 	if old.hasMissedCut {
-		c.t.Fatalf("can't restart %s behind the partition, which began after it had left; call Heal first, or partition before it stops", name)
+		c.t.Fatalf("can't restart %s behind the partition, which began after it had left; call Heal first, or Stop after Partition", name)
 	}
 	<-old.Done()
 	return c.start(name, &process{Process: c.machine.Add(name, old.Port), changes: old.changes, disk: old.disk})
