@@ -166,6 +166,15 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
+// load runs a navigation or a reload, and waits until the new document has loaded. chromedp alone isn't enough: it returns
+// early if the old page calls history.replaceState meanwhile, as the site does to save its run.
+func (p *tab) load(navigation chromedp.Action[chromedp.Void]) {
+	p.t.Helper()
+	evaluate[bool](p, `globalThis.isOldDocument = true`)
+	p.do(navigation)
+	p.await("the browser has loaded a new document", `!globalThis.isOldDocument && document.readyState === 'complete'`)
+}
+
 // evaluate returns the value of a JavaScript expression, awaiting it if it is a promise.
 func evaluate[T any](p *tab, expression string) T {
 	p.t.Helper()

@@ -137,7 +137,7 @@ func testFailingFile(t *testing.T, browser context.Context, dir string, kind pag
 	}
 
 	host.setFault(nil)
-	p.do(chromedp.Reload())
+	p.load(chromedp.Reload())
 	if said := p.awaitOutcome(kind); said != "" {
 		t.Errorf("after the server has recovered and a reload, the page says %q, want it to work", said)
 	}

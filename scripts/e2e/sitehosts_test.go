@@ -77,7 +77,7 @@ func testOfflineAfterEachPage(t *testing.T, dir string) {
 			if server.Close(); downloads.Load() != 1 {
 				t.Errorf("the browser has downloaded the program %d times", downloads.Load())
 			}
-			p.do(chromedp.Navigate(server.URL + "/some/where/play.html"))
+			p.load(chromedp.Navigate(server.URL + "/some/where/play.html"))
 			p.awaitRun()
 		})
 	}
@@ -94,21 +94,21 @@ func testDamagedProgram(t *testing.T, dir string) {
 	p := openAddress(t, startBrowser(t), "the site", server.URL)
 	p.awaitText("#status", "the download is incomplete or damaged")
 	host.isUploading.Store(false)
-	p.do(chromedp.Reload())
+	p.load(chromedp.Reload())
 	p.awaitText("#status", "are real programs")
 
 	p.awaitOfflineCopy()
 	p.damageStored(".wasm.gz")
-	p.do(chromedp.Reload())
+	p.load(chromedp.Reload())
 	p.awaitText("#status", "are real programs")
 
 	server.Close()
 	p.do(call(cdpnetwork.ClearBrowserCache, cdp.Empty{}))
 	for _, address := range []string{"/lesson-1", "/lesson-2.html"} {
-		p.do(chromedp.Navigate(server.URL + address))
+		p.load(chromedp.Navigate(server.URL + address))
 		p.awaitRun()
 	}
-	p.do(chromedp.Navigate(server.URL))
+	p.load(chromedp.Navigate(server.URL))
 	p.awaitText("#status", "are real programs")
 }
 
@@ -146,17 +146,17 @@ func testCopyReplacesFailingServer(t *testing.T, dir string) {
 
 	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
 		host.setFault(replyWith(status))
-		p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
+		p.load(chromedp.Navigate(host.secure + "lesson-2.html"))
 		p.awaitText("body", http.StatusText(status))
 	}
 	host.setFault(replyWith(http.StatusBadGateway))
-	p.do(chromedp.Navigate(host.secure + "syllabus.html")) // not in the offline copy, so the error must be shown
+	p.load(chromedp.Navigate(host.secure + "syllabus.html")) // not in the offline copy, so the error must be shown
 	p.awaitText("body", http.StatusText(http.StatusBadGateway))
 
 	// staySilent goes last, because its hung requests would block later ones.
 	for _, fault := range []hostFault{replyWith(http.StatusServiceUnavailable), staySilent} {
 		host.setFault(fault)
-		p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
+		p.load(chromedp.Navigate(host.secure + "lesson-2.html"))
 		p.awaitRun()
 	}
 }
@@ -203,7 +203,7 @@ func testRewrittenAddresses(t *testing.T, dir string) {
 	p.leaveBy(func() { evaluate[bool](p, `!document.querySelector('#playraft').click()`) })
 	p.await(`"Play under Raft" starts Raft`, `parking.stream.scenario.setup.ledger === 'raft'`)
 
-	p.do(chromedp.Navigate(host.plain + "index.html#run=damaged"))
+	p.load(chromedp.Navigate(host.plain + "index.html#run=damaged"))
 	p.await("the front page forwards an old link to free play", `location.pathname === '/course/play'`)
 
 	host.setFault(nil)
@@ -241,13 +241,13 @@ func testSandboxedFrame(t *testing.T, dir string) {
 	p.click("Next")
 	p.await("Next leads to the second slide", `parking.show.slide.shown > 1`)
 
-	p.do(chromedp.Navigate(host.plain + "play.html"))
+	p.load(chromedp.Navigate(host.plain + "play.html"))
 	p.awaitRun()
 	p.do(chromedp.Focus(chromedp.ID("line")))
 	p.send("start mary", kb.Enter)
 	p.await("Enter runs the command", `observer.nodes().length === 4`)
 
-	p.do(chromedp.Navigate(host.plain + "write.html"))
+	p.load(chromedp.Navigate(host.plain + "write.html"))
 	p.writeCode("// mine")
 	evaluate[bool](p, `!document.querySelector('#reset').click()`)
 	p.await("the first click keeps the code", `document.querySelector('#code').value.includes('// mine')`)

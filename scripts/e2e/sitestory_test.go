@@ -90,7 +90,7 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p.wantStep("Both get in", 9)
 	p.checkStoryAccessibility()
 
-	p.do(chromedp.Reload())
+	p.load(chromedp.Reload())
 	p.wantStep("Both get in", 9)
 	p.awaitText("#chapter.wrong", "Only one?")
 	p.click("←")

@@ -63,7 +63,7 @@ func testReloadBringsUpdate(t *testing.T, dir, updated string) {
 			}
 			p := openAddress(t, browser, "the site", address+"write.html")
 			p.writeCode("// mine")
-			p.do(chromedp.Navigate(address + "lesson-1.html"))
+			p.load(chromedp.Navigate(address + "lesson-1.html"))
 			p.awaitRun()
 			if address == host.secure {
 				p.awaitOfflineCopy()
@@ -73,7 +73,7 @@ func testReloadBringsUpdate(t *testing.T, dir, updated string) {
 			p.reload()
 
 			p.await("the page runs the updated script", `globalThis.isUpdated`)
-			p.do(chromedp.Navigate(address + "write.html"))
+			p.load(chromedp.Navigate(address + "write.html"))
 			p.await("the student's code is still there", `document.querySelector('#code').value.includes('// mine')`)
 		})
 	}
@@ -125,7 +125,7 @@ func testVisitDuringUpload(t *testing.T, dir, updated string) {
 	p.awaitOfflineCopy()
 
 	host.setFault(dropConnection)
-	p.do(chromedp.Navigate(host.secure + "lesson-2.html"))
+	p.load(chromedp.Navigate(host.secure + "lesson-2.html"))
 	if said := p.awaitOutcome(lessonPage); said != "" {
 		t.Errorf("offline after a visit during an upload, the page says %q, want it to work", said)
 	}

@@ -92,7 +92,7 @@ func testWritingOnPhone(t *testing.T, dir string) {
 		"Math.ceil((spaces - rank) / nodes.length)", "rank ? 0 : spaces", 1)
 	p.attack(doorkeeper, "kept", "larry is the only gatekeeper")
 
-	p.do(chromedp.Reload())
+	p.load(chromedp.Reload())
 	p.await("a reload keeps the code", fmt.Sprintf(`document.querySelector('#code').value === %q`, doorkeeper))
 	evaluate[bool](p, `!void (location.hash = '#list')`)
 	p.await("each task keeps its own code", fmt.Sprintf(`document.querySelector('#code').value === %q`, answer))
