@@ -170,8 +170,14 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 // early if the old page calls history.replaceState meanwhile, as the site does to save its run.
 func (p *tab) load(navigation chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
+	p.loadBy(func() { p.do(navigation) })
+}
+
+// loadBy calls action, which must trigger a page load, and waits until the new document has loaded.
+func (p *tab) loadBy(action func()) {
+	p.t.Helper()
 	evaluate[bool](p, `globalThis.isOldDocument = true`)
-	p.do(navigation)
+	action()
 	p.await("the browser has loaded a new document", `!globalThis.isOldDocument && document.readyState === 'complete'`)
 }
 

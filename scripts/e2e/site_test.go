@@ -305,12 +305,10 @@ func (p *tab) linkOfAnotherVersion() string {
 	})({ ...parking.stream.past, version: 'another' })`)
 }
 
-// leaveBy calls action, which must trigger a page load, and waits for the new page's cluster to be ready.
+// leaveBy is like loadBy, but also waits for the new page's cluster to be ready.
 func (p *tab) leaveBy(action func()) {
 	p.t.Helper()
-	evaluate[bool](p, `parking.isLeft = true`)
-	action()
-	p.await("the browser has loaded a page", `!parking.isLeft`)
+	p.loadBy(action)
 	p.awaitRun()
 }
 
