@@ -1,8 +1,5 @@
 //go:build js
 
-// Post-quantum key exchange would double the cost of a handshake, and no traffic leaves the tab.
-//go:debug tlsmlkem=0
-
 // Command tab exposes [parking/repl/lab/tab] to the site's JavaScript. cmd/site compiles it to WebAssembly, and
 // cmd/site/static/run.js starts it.
 package main
@@ -13,12 +10,14 @@ import (
 	"syscall/js"
 	"time"
 
+	"parking/node/core/credential"
 	"parking/repl"
 	"parking/repl/lab/tab"
 )
 
 func main() {
-	time.Local = time.UTC // a shared link must replay identically in every time zone
+	time.Local = time.UTC             // a shared link must replay identically in every time zone
+	credential.SkipPostQuantum = true // it would double the cost of a handshake, and no traffic leaves the tab
 	page := js.Global().Get("parkingPage")
 	var setup tab.Setup
 	if err := json.Unmarshal([]byte(page.Get("setup").String()), &setup); err != nil {

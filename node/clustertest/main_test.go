@@ -1,5 +1,3 @@
-//go:debug tlsmlkem=0
-
 package clustertest
 
 import (
@@ -8,15 +6,17 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"parking/node/core/credential"
 	"parking/node/lab/testkit"
 )
 
 // These tests start thousands of nodes. Two settings save a third of the CPU time: less frequent garbage collection
-// (unless GOGC is set), and the go:debug line above, which disables post-quantum key exchange in TLS.
+// (unless GOGC is set), and no post-quantum key exchange in TLS.
 func TestMain(m *testing.M) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
+	credential.SkipPostQuantum = true
 	os.Exit(m.Run())
 }
 

@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"parking/node/core/credential"
 	"parking/node/lab/simnet"
 	"parking/node/lab/testkit"
 )
@@ -49,7 +50,8 @@ func TestScale(t *testing.T) {
 	}
 	// Undo the speedups in main_test.go. Post-quantum key exchange gives handshakes their real size, and more frequent
 	// garbage collection saves memory.
-	t.Setenv("GODEBUG", "tlsmlkem=1")
+	credential.SkipPostQuantum = false
+	defer func() { credential.SkipPostQuantum = true }()
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	for _, size := range []int{30, 100, 300} {
 		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {

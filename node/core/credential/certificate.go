@@ -112,6 +112,19 @@ func (c *Certificate) Keys() *Keys { return c.keys }
 // TLS returns the certificate and its private key. The caller must not modify the result.
 func (c *Certificate) TLS() *tls.Certificate { return &c.pair }
 
+// SkipPostQuantum makes handshakes cheaper by using X25519 without ML-KEM. It is only for programs whose nodes all run on a
+// simulated network, and must not change while a node is running.
+var SkipPostQuantum bool
+
+// keyExchanges replaces Go's default list, which includes P-384. Go would generate a P-384 key on every dial, and would prefer
+// that curve to X25519 although it is many times slower.
+func keyExchanges() []tls.CurveID {
+	if SkipPostQuantum {
+		return []tls.CurveID{tls.X25519}
+	}
+	return []tls.CurveID{tls.X25519MLKEM768, tls.X25519}
+}
+
 // Server returns a new mutual TLS configuration that admits clients with the same cookie and cluster name, and supports
 // the given ALPN protocols.
 func (c *Certificate) Server(protocols ...string) *tls.Config { return c.Client("", protocols...) }
@@ -125,6 +138,7 @@ func (c *Certificate) Client(peer string, protocols ...string) *tls.Config {
 	// Server shares this configuration. Each side ignores the fields meant for the other.
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
+		CurvePreferences:       keyExchanges(),
 		Certificates:           []tls.Certificate{c.pair},
 		NextProtos:             slices.Clone(protocols),
 		Time:                   func() time.Time { return verifyTime },

@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -123,6 +124,38 @@ func TestHandshake(t *testing.T) {
 				if side.result.state.NegotiatedProtocol != "calls" || side.result.state.Version != tls.VersionTLS13 {
 					t.Errorf("%s speaks %q over TLS %x", side.name, side.result.state.NegotiatedProtocol, side.result.state.Version)
 				}
+			}
+		})
+	}
+}
+
+// Nodes must use a post-quantum key exchange by default, and must not offer the slow curves in Go's default list.
+func TestKeyExchanges(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		skips bool
+		want  []tls.CurveID // the nodes must agree on the first
+	}{
+		{"by default", SkipPostQuantum, []tls.CurveID{tls.X25519MLKEM768, tls.X25519}},
+		{"with SkipPostQuantum", true, []tls.CurveID{tls.X25519}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			defer func(before bool) { SkipPostQuantum = before }(SkipPostQuantum)
+			SkipPostQuantum = tt.skips
+			var offered []tls.CurveID
+			server := nodeCertificate(t, 1, "parking", "curly").Server()
+			server.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+				offered = slices.Clone(hello.SupportedCurves)
+				return server, nil
+			}
+
+			got := handshake(t, server, nodeCertificate(t, 1, "parking", "larry").Client("")).client
+
+			if !slices.Equal(offered, tt.want) {
+				t.Errorf("in a handshake, the dialler offered %v, want %v", offered, tt.want)
+			}
+			if got.err != nil || got.state.CurveID != tt.want[0] {
+				t.Errorf("the handshake used %v (error: %v), want %v", got.state.CurveID, got.err, tt.want[0])
 			}
 		})
 	}
