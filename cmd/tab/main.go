@@ -17,7 +17,7 @@ import (
 
 func main() {
 	time.Local = time.UTC             // a shared link must replay identically in every time zone
-	credential.SkipPostQuantum = true // it would double the cost of a handshake, and no traffic leaves the tab
+	credential.SkipPostQuantum = true // ML-KEM would double the cost of a handshake, and no traffic leaves the tab
 	page := js.Global().Get("parkingPage")
 	var setup tab.Setup
 	if err := json.Unmarshal([]byte(page.Get("setup").String()), &setup); err != nil {
