@@ -6,8 +6,8 @@ import (
 
 	"parking/gates"
 	"parking/lot"
-	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/wait"
 )
 
 // A reporter tells the user when gates change owners, and when the cluster's settings override those from the command

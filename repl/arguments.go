@@ -14,7 +14,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/fault"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // checkArguments rejects unknown options and the wrong number of arguments. Values are left to the command.

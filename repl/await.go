@@ -14,9 +14,9 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/core/wait"
 	"parking/node/member"
-	"parking/repl/internal/spelling"
+	"parking/node/wait"
+	"parking/repl/spelling"
 )
 
 const (

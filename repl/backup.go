@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"parking/lot"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // ReplaceKeepingOld is like [ReplaceFile], but first backs up a file that has other content. It returns a note for the user

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/disk/fulldisk"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
+	"parking/node/testkit/fulldisk"
 )
 
 // When saving through a symlink, the backup must go beside the link, or beside its target if the link's directory is

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/disk/fulldisk"
+	"parking/node/testkit/fulldisk"
 )
 
 const otherVehicle = `{"plate":"OTHER","gate":1,"node":"larry","since":"2000-01-01T00:00:00Z"}`

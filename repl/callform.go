@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"parking/lot"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 var (

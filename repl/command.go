@@ -10,7 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/phrase"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // A Command defines one command. Parsing, completion and help are all derived from it.

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"parking/node/lab/fault"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // A Suggestion is a possible completion. Text replaces the line's last word, excluding any opening quote. The type is

@@ -9,7 +9,7 @@ import (
 	"parking/lot"
 	"parking/node/cookie"
 	"parking/node/cookie/rotation"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 var cookieCommand = &Command{

@@ -8,7 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // renderEvent runs for every change from another node, so it must allocate only the string that it returns.

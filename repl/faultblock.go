@@ -7,7 +7,7 @@ import (
 
 	"parking/node/lab/fault"
 	"parking/node/member"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // renderFaultBlock renders f with one field per line, for a screen that is too narrow for the table of faults. details

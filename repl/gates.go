@@ -8,7 +8,7 @@ import (
 	"parking/lot"
 	"parking/lot/phrase"
 	"parking/node"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 var gateCommand = &Command{

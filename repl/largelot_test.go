@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/lab/testkit"
-	"parking/repl/internal/lotfile"
+	"parking/node/testkit"
+	"parking/repl/lotfile"
 )
 
 // longestVehicle returns a distinct vehicle for each i. Its plate, gate and node name take as many bytes as possible in

@@ -9,7 +9,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/lab/fault"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 var linkCommand = &Command{

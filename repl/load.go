@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"parking/lot"
-	"parking/repl/internal/lotfile"
-	"parking/repl/internal/spelling"
+	"parking/repl/lotfile"
+	"parking/repl/spelling"
 )
 
 // MaxSavedLotSize is the file size limit for "save" and "load", in bytes.

@@ -13,10 +13,10 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/repl/internal/lotfile"
+	"parking/repl/lotfile"
 )
 
-//go:embed internal/lotfile/testdata/example.json
+//go:embed lotfile/testdata/example.json
 var exampleLot string
 
 // vehicleLines returns a saved lot without its first and last lines, which vary from one save to the next.

@@ -10,7 +10,7 @@ import (
 	"github.com/kballard/go-shellquote"
 
 	"parking/lot"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func TestParse(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/member"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // sentinels lists the errors with a package prefix that can end up in a user-facing message.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func TestPlainMakesOneLine(t *testing.T) {

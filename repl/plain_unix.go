@@ -2,7 +2,7 @@
 
 package repl
 
-import "parking/node/discover"
+import "parking/repl/rundir"
 
 // These errors concern the runtime directory, which the browser build doesn't have.
-func init() { sentinels = append(sentinels, discover.ErrNameTaken, discover.ErrRuntimeDir) }
+func init() { sentinels = append(sentinels, rundir.ErrNameTaken, rundir.ErrRuntimeDir) }

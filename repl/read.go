@@ -16,8 +16,8 @@ import (
 	"parking/lot/phrase"
 	"parking/node"
 	"parking/node/member"
-	"parking/repl/internal/lotfile"
-	"parking/repl/internal/spelling"
+	"parking/repl/lotfile"
+	"parking/repl/spelling"
 )
 
 // A vehicleFilter holds the parsed arguments of "read".

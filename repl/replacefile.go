@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/renameio/v2"
 
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // CheckReplaceable guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/disk/fulldisk"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
+	"parking/node/testkit/fulldisk"
 )
 
 // Saving through a symlink must fsync both the target's directory and the link's, which holds the backup. If a sync

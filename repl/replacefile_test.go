@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func mustReplace(t *testing.T, path string) {

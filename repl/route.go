@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"parking/lot"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // Route returns the node that should run the line, and the line without its prefix. The parameter at names the node where

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parking/lot"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // TestEveryEntrance, in cmd/parking, covers node prefixes such as "gary>" for every way of entering a command. It

@@ -8,7 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // save runs "save" through a Shell, and returns the answer and remarks together.

@@ -16,8 +16,8 @@ import (
 
 	"parking/lot"
 	"parking/node/consensus"
-	"parking/node/disk/fulldisk"
-	"parking/repl/internal/lotfile"
+	"parking/node/testkit/fulldisk"
+	"parking/repl/lotfile"
 )
 
 // A smallLot is a fake Session whose lot holds one vehicle, ABC 123.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/core/wait"
-	"parking/node/lab/saved"
-	"parking/repl/internal/lotfile"
+	"parking/node/saved"
+	"parking/node/wait"
+	"parking/repl/lotfile"
 )
 
 // "save" keeps the old file as a backup unless it can show that nothing is lost; see [call.whyKeep]. It refuses if:

@@ -19,7 +19,7 @@ import (
 	"parking/node"
 	"parking/node/event"
 	"parking/node/event/news"
-	"parking/repl/internal/lotfile"
+	"parking/repl/lotfile"
 )
 
 const missedNote = "because it " + missedReason + "\n"

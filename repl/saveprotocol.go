@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parking/lot"
-	"parking/repl/internal/lotfile"
+	"parking/repl/lotfile"
 )
 
 // This file has the exchange between the terminal that runs "save" and its node.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/repl/internal/lotfile"
+	"parking/repl/lotfile"
 )
 
 // saveReading pipes the node's copy of the lot into file, without buffering it. The file is replaced only on success. The

@@ -4,7 +4,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/member"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 var setCommand = &Command{

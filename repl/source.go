@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"parking/lot"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // maxSourceDepth stops runaway recursion, as when a file sources itself.

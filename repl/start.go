@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // WithTimeLimit is like [context.WithTimeout], with a cause that names the activity, but it sets no deadline. An RPC would

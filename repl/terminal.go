@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"parking/lot"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // ansiClearScreen also moves the cursor to the top left.

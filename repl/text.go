@@ -3,10 +3,10 @@ package repl
 import (
 	"io"
 
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
-// These wrappers expose repl/internal/spelling to packages that can't import it.
+// These wrappers expose repl/spelling to packages that can't import it.
 
 // DecodeText returns a reader that converts UTF-16 to UTF-8, and removes a byte-order mark.
 func DecodeText(r io.Reader) io.Reader { return spelling.DecodeText(r) }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"parking/lot"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // CheckUsage validates a line without a node. It catches unknown commands and options, wrong argument counts and most

@@ -14,7 +14,7 @@ import (
 	"parking/node"
 	records "parking/node/lab/history"
 	"parking/node/lab/verdict"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // lasted matches durations, which vary from run to run.

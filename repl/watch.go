@@ -12,7 +12,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"parking/lot"
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 const (

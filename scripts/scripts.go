@@ -1,4 +1,4 @@
-// Package scripts embeds the built-in sessions for "parking demo". See [parking/repl/lab/session] for their syntax.
+// Package scripts embeds the built-in sessions for "parking demo". See [parking/cmd/internal/session] for their syntax.
 package scripts
 
 import (

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	"github.com/creack/pty"
 	"golang.org/x/term"

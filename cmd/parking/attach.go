@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parking/cmd/internal/host"
 	"parking/repl/console"
-	"parking/repl/host"
 	"parking/repl/settings"
 )
 

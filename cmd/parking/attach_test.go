@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/discover/dns/dnstest"
+	"parking/node/dns/dnstest"
 )
 
 // If the node is still looking for peers, attach must say why it is waiting, and run the command once the node is ready.

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"parking/cmd/internal/bench"
+	"parking/cmd/internal/host"
 	"parking/repl"
 	"parking/repl/console"
-	"parking/repl/host"
-	"parking/repl/lab/bench"
 	"parking/repl/settings"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/kballard/go-shellquote"
 	"github.com/spf13/pflag"
 
-	"parking/node/discover"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 	"parking/repl"
 	"parking/repl/attach"
+	"parking/repl/rundir"
 )
 
 // An interrupted benchmark must print its partial results, stop its nodes and delete their files.
@@ -78,11 +78,11 @@ func awaitVehicles(t *testing.T, socket string) {
 }
 
 // awaitNodes waits until a runtime directory lists count nodes. The glob pattern must match only that directory.
-func awaitNodes(t *testing.T, pattern string, count int) (found []discover.LiveNode) {
+func awaitNodes(t *testing.T, pattern string, count int) (found []rundir.LiveNode) {
 	t.Helper()
 	testkit.Await(t, fmt.Sprint(count, " nodes run"), func() bool {
 		if dirs, _ := filepath.Glob(pattern); len(dirs) == 1 {
-			found, _ = discover.List(dirs[0])
+			found, _ = rundir.List(dirs[0])
 		}
 		return len(found) == count
 	})

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // installBrowsers installs script as a fake browser under each name, at the front of PATH.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parking/cmd/internal/bench"
+	"parking/cmd/internal/demo"
+	"parking/cmd/internal/host"
 	"parking/repl"
-	"parking/repl/host"
-	"parking/repl/lab/bench"
-	"parking/repl/lab/show"
 	"parking/repl/settings"
 	"parking/scripts"
 )
@@ -92,7 +92,7 @@ func completeWorkload(*cobra.Command, []string, string) (names []string, _ cobra
 func completeSession(_ *cobra.Command, _ []string, word string) (names []string, d cobra.ShellCompDirective) {
 	d = noFiles
 	for _, name := range scripts.Names() {
-		if s, err := show.ReadSession(name); err == nil && strings.HasPrefix(name, word) {
+		if s, err := demo.ReadSession(name); err == nil && strings.HasPrefix(name, word) {
 			names = append(names, cobra.CompletionWithDesc(name, s.Title))
 		}
 	}

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"parking/cmd/internal/process"
 	"parking/node/cookie"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 	"parking/repl"
-	"parking/repl/lab/process"
 )
 
 // Rotating the cookie, the cluster's shared key, must not disturb continuous writes: every write must succeed and reach

@@ -7,17 +7,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parking/cmd/internal/demo"
+	"parking/cmd/internal/session"
 	"parking/node"
 	"parking/repl/console"
-	"parking/repl/lab/session"
-	"parking/repl/lab/show"
 	"parking/repl/settings"
 	"parking/scripts"
 )
 
 // newDemo returns the defaults shared by demo, compare and learn.
-func newDemo(sources settings.Sources) show.Demo {
-	return show.Demo{
+func newDemo(sources settings.Sources) demo.Demo {
+	return demo.Demo{
 		Config:        session.DefaultConfig(),
 		TerminalFlags: settings.TerminalFlags{Env: env()},
 		Sources:       sources,
@@ -56,7 +56,7 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 				return d.SettingError("record", err)
 			}
 			if len(args) == 0 {
-				args = []string{show.FirstSession}
+				args = []string{demo.FirstSession}
 			}
 			nodesStay := d.UI || d.KeepNodes // the nodes outlive the session
 			writesFile := d.RecordPath != "" || d.Update
@@ -97,7 +97,7 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 func listSessions() string {
 	var list strings.Builder
 	for _, name := range scripts.Names() {
-		if s, err := show.ReadSession(name); err == nil {
+		if s, err := demo.ReadSession(name); err == nil {
 			fmt.Fprintf(&list, "  %-12s %s\n", name, s.Title)
 		}
 	}
@@ -125,9 +125,9 @@ the shorter "partition" session.`,
 			if d.UI && len(args) == 0 {
 				args = []string{"partition"} // the usual default has too many steps for an audience
 			}
-			script, err := session.Parse("a full lot in two halves", strings.NewReader(show.FullLotInTwoHalves()))
+			script, err := session.Parse("a full lot in two halves", strings.NewReader(demo.FullLotInTwoHalves()))
 			if len(args) == 1 {
-				script, err = show.ReadSession(args[0])
+				script, err = demo.ReadSession(args[0])
 			}
 			if err != nil {
 				return err
@@ -142,7 +142,7 @@ the shorter "partition" session.`,
 				if d.UI {
 					return d.CompareOnPage(ctx, sig, script)
 				}
-				return show.CompareLedgers(ctx, sig, script)
+				return demo.CompareLedgers(ctx, sig, script)
 			})
 		},
 	}
@@ -151,7 +151,7 @@ the shorter "partition" session.`,
 }
 
 func learnCommand(sources settings.Sources) *cobra.Command {
-	l := &show.Learn{Demo: newDemo(sources)}
+	l := &demo.Learn{Demo: newDemo(sources)}
 	c := &cobra.Command{
 		Use:   "learn [LESSON [FILE]]",
 		Short: "take a ten-lesson course on distributed systems",

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"syscall"
 
-	"parking/node/discover"
-	"parking/node/lab/testkit"
-	"parking/repl/lab/tab"
+	"parking/cmd/internal/tab"
+	"parking/node/testkit"
+	"parking/repl/rundir"
 )
 
 // An entrance is a way for a user to give a node commands, such as its prompt, a script or the live page. This file
@@ -36,7 +36,7 @@ func (h *testHost) runningIn(pattern string) func() map[string]any {
 		all := make(map[string]any)
 		dirs, _ := filepath.Glob(filepath.Join(h.dir, pattern))
 		for _, dir := range dirs {
-			nodes, _ := discover.List(dir)
+			nodes, _ := rundir.List(dir)
 			for _, n := range nodes {
 				all[n.Name] = n.Incarnation
 			}

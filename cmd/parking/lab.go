@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parking/cmd/internal/host"
 	"parking/lot"
 	"parking/repl/console"
-	"parking/repl/host"
 	"parking/repl/settings"
 )
 

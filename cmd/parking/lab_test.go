@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // tmuxHost is a testHost for running "parking lab" in real tmux, with a private server.

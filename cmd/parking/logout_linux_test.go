@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/discover"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
+	"parking/repl/rundir"
 )
 
 // Logging out can delete a running node's runtime directory. "parking attach" must still report that the node is
@@ -18,7 +18,7 @@ func TestNodeAfterLogout(t *testing.T) {
 	dir := filepath.Join(h.dir, "run")
 	older := h.start("larry")
 	older.expectAnswer("track_entry ONE 1", "^ok ")
-	nodes, err := discover.List(dir)
+	nodes, err := rundir.List(dir)
 	if err != nil || len(nodes) != 1 {
 		t.Fatal(nodes, err)
 	}
@@ -45,7 +45,7 @@ func TestNodeAfterLogout(t *testing.T) {
 	older.expect(`this node \(process \d+\) is hidden: `)
 	newer.send("quit\r")
 	newer.expectExit(0)
-	testkit.Await(t, "the older node's return", func() bool { return len(discover.Peek(dir)) == 1 })
+	testkit.Await(t, "the older node's return", func() bool { return len(rundir.Peek(dir)) == 1 })
 	h.run("attach", "larry", "-c", "await vehicle ONE")
 }
 
@@ -55,7 +55,7 @@ func TestPrefixAfterLogout(t *testing.T) {
 	dir := filepath.Join(h.dir, "run")
 	h.start("larry")
 	gary := h.start("gary")
-	nodes, err := discover.List(dir)
+	nodes, err := rundir.List(dir)
 	if err != nil || len(nodes) != 2 {
 		t.Fatal(nodes, err)
 	}
@@ -70,6 +70,6 @@ func TestPrefixAfterLogout(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	testkit.Await(t, "gary's return", func() bool { return len(discover.Peek(dir)) == 2 })
+	testkit.Await(t, "gary's return", func() bool { return len(rundir.Peek(dir)) == 2 })
 	gary.expectAnswer("larry> track_entry STRAY 1", "^error: the larry on this computer is not a member of this lot; ")
 }

@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parking/cmd/internal/host"
 	"parking/repl"
 	"parking/repl/console"
-	"parking/repl/host"
 	"parking/repl/settings"
 )
 

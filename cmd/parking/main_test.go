@@ -18,10 +18,10 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"golang.org/x/sys/unix"
 
-	"parking/node/discover/dns/dnstest"
-	"parking/node/lab/testkit"
+	"parking/cmd/internal/tmux"
+	"parking/node/dns/dnstest"
+	"parking/node/testkit"
 	"parking/repl/console"
-	"parking/repl/lab/tmux"
 	"parking/repl/prompt"
 )
 

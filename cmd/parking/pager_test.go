@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // "read" must use the pager for long output, but not for output that fits above the prompt.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func TestDumbTerminal(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/discover/dns/dnstest"
+	"parking/node/dns/dnstest"
 )
 
 // While a node is joining or leaving, /readyz must fail and say why. /livez must succeed even while the node is joining

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 const loadAdvice = "to bring the lot back, type: "

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/discover"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 	"parking/repl"
 	"parking/repl/attach"
+	"parking/repl/rundir"
 )
 
 // A rolling restart under load must not lose an acknowledged change. A leaving node must stop reporting ready before
@@ -210,7 +210,7 @@ func (h *testHost) missingPlates(name string, plates []string) (missing []string
 }
 
 func (h *testHost) dial(ctx context.Context, dir, name string) (*attach.Client, error) {
-	all, err := discover.List(dir)
+	all, err := rundir.List(dir)
 	if err != nil {
 		return nil, err
 	}

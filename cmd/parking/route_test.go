@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // Kinds of entrance (ways to give a node commands; see entrance_test.go). They index the outcomes in routes.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A node must warn if another user controls its runtime directory, except in a Kubernetes pod, where the directory is a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A script's node may be listening on the --join address itself. That doesn't count as an answer.

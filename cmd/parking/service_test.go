@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // secret is the cookie that startService gives its nodes. The test fails if a node logs it.

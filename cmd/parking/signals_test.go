@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 	"parking/repl/console"
 )
 

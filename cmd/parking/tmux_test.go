@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // fakeTmux is a shell script that gives canned replies in place of tmux. It logs its arguments, followed by "<" and any

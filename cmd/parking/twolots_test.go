@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/discover"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
+	"parking/repl/rundir"
 )
 
 func (h *testHost) start(name string, flags ...string) *window {
@@ -89,7 +89,7 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	h.expectFailure("several lots are running on this machine; ", "story")
 
 	gary.expectAnswer("larry> kill-node", "^ok ")
-	testkit.Await(t, "larry's exit", func() bool { return len(discover.Peek(filepath.Join(h.dir, "run"))) == 2 })
+	testkit.Await(t, "larry's exit", func() bool { return len(rundir.Peek(filepath.Join(h.dir, "run"))) == 2 })
 	h.start("larry", "--ledger", "raft") // a different lot, at the address that gary still has for larry
 	gary.expectAnswer("larry> status", "^error: the larry on this computer is not a member of this lot; ")
 }

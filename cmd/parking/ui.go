@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parking/cmd/internal/demo"
+	"parking/cmd/internal/host"
 	"parking/repl"
-	"parking/repl/host"
-	"parking/repl/lab/show"
 	"parking/repl/settings"
 )
 
@@ -72,14 +72,14 @@ that as FILE.bak. If you omit FILE, the session goes to standard output.`,
 				return err
 			}
 			if len(args) > 0 {
-				err = show.SaveStory(env(), args[0], text, c.ErrOrStderr())
+				err = demo.SaveStory(env(), args[0], text, c.ErrOrStderr())
 			} else {
 				_, err = fmt.Fprint(c.OutOrStdout(), text)
 			}
 			if err != nil {
 				return err
 			}
-			show.WarnOfTiming(c.ErrOrStderr(), text)
+			demo.WarnOfTiming(c.ErrOrStderr(), text)
 			return nil
 		},
 	}

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	"github.com/creack/pty"
 )

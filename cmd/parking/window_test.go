@@ -15,7 +15,7 @@ import (
 
 	"github.com/creack/pty"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A testHost is one test's private machine: its nodes have their own home and runtime directories, so other tests'

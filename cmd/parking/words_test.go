@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // Errors must quote the user's input verbatim. Code that strips prefixes such as "node: " from errors could also mangle

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"parking/repl/lab/page"
+	"parking/cmd/internal/page"
 )
 
 //go:embed *.html static/*.html static/*.js static/*.css static/rounds static/story static/write

@@ -4,7 +4,7 @@
 //	go run ./cmd/site DIR    write the site and its licences to DIR, for any web server
 //
 // Start with build.go. It compiles cmd/tab ("the program") to WebAssembly and bundles it with the live page. In the
-// browser, repl/lab/tab stands in for the live page's server.
+// browser, cmd/internal/tab stands in for the live page's server.
 //
 // Runs are deterministic. Under WebAssembly, Go is single-threaded and gets its time, timers and random numbers from
 // JavaScript, where clock.js replaces all three. Its virtual clock jumps from timer to timer, so a busy machine can't
@@ -40,7 +40,7 @@
 // changing that step or the drawing (add SEEDS=20 to test more seeds):
 //
 //	go run ./cmd/site DIR
-//	SITE=DIR UPDATE=1 node --test scripts/e2e/testdata/story.test.mjs
+//	SITE=DIR UPDATE=1 node --test cmd/internal/e2e/testdata/story.test.mjs
 //
 // # Write your own merge (static/write)
 //
@@ -65,8 +65,8 @@ import (
 	"syscall"
 	"time"
 
+	"parking/cmd/internal/host"
 	"parking/repl"
-	"parking/repl/host"
 	"parking/repl/settings"
 )
 

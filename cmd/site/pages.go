@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"parking/repl/lab/exercise"
-	"parking/repl/lab/session"
-	"parking/repl/lab/slides"
+	"parking/cmd/internal/exercise"
+	"parking/cmd/internal/session"
+	"parking/cmd/internal/slides"
 )
 
 var styleLink = regexp.MustCompile(`rel="stylesheet" href="`)

@@ -1,6 +1,6 @@
 //go:build js
 
-// Command tab exposes [parking/repl/lab/tab] to the site's JavaScript. cmd/site compiles it to WebAssembly, and
+// Command tab exposes [parking/cmd/internal/tab] to the site's JavaScript. cmd/site compiles it to WebAssembly, and
 // cmd/site/static/run.js starts it.
 package main
 
@@ -10,9 +10,9 @@ import (
 	"syscall/js"
 	"time"
 
+	"parking/cmd/internal/tab"
 	"parking/node/core/credential"
 	"parking/repl"
-	"parking/repl/lab/tab"
 )
 
 func main() {

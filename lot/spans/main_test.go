@@ -3,7 +3,7 @@ package spans
 import (
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func TestMain(m *testing.M) {

@@ -10,8 +10,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // living returns the nodes that haven't crashed, left or vanished, sorted by name.

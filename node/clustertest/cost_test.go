@@ -9,7 +9,7 @@ import (
 	"parking/node"
 	"parking/node/core/cluster"
 	"parking/node/event"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // startTogether starts size nodes over about 50 ms, and waits for them to settle.

@@ -8,7 +8,7 @@ import (
 
 	"parking/node"
 	"parking/node/core/cluster"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // In a large cluster, only three peers watch each node for crashes. A crashed node's gates must still fail over

@@ -28,5 +28,5 @@
 // goroutine, so runs are reproducible. The second checks that Raft is linearizable.
 //
 //	go test ./node/core/replica -run KernelSimulation -v -sim.seed=7 -sim.steps=10000000
-//	go test ./lot/raft -sim.rounds=1000
+//	go test ./node/consensus/raft -sim.rounds=1000
 package clustertest

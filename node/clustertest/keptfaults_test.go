@@ -10,7 +10,7 @@ import (
 	"parking/node"
 	"parking/node/core/cluster"
 	"parking/node/lab/fault"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func (l *lab) partitionKept(at *testNode, side ...string) {

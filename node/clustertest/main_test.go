@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"parking/node/core/credential"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // These tests start thousands of nodes. Two settings save a third of the CPU time: less frequent garbage collection

@@ -12,11 +12,11 @@ import (
 	"testing"
 
 	"parking/node"
-	"parking/node/discover/dns"
-	"parking/node/discover/dns/dnstest"
-	"parking/node/lab/testkit"
+	"parking/node/dns"
+	"parking/node/dns/dnstest"
 	"parking/node/member"
 	"parking/node/nodetest/machine"
+	"parking/node/testkit"
 )
 
 // hostNode is a node on the real network.

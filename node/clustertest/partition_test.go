@@ -13,7 +13,7 @@ import (
 	"parking/lot/crdt"
 	"parking/node"
 	"parking/node/core/replicate"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // Both sides of a long partition must run every gate and admit vehicles. After the heal, the cluster must converge on

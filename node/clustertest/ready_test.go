@@ -10,7 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A rolling restart kills the next node as soon as the previous one is ready. Under Raft, that must not lose a

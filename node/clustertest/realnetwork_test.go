@@ -13,9 +13,9 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
 	"parking/node/member"
 	"parking/node/nodetest/machine"
+	"parking/node/testkit"
 )
 
 // Joining, gate requests, failover and leaving must also work over real sockets, without leaking goroutines.

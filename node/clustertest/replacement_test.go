@@ -8,8 +8,8 @@ import (
 
 	"parking/node"
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // configurePods makes nodes behave like Kubernetes pods, with the LAN profile and DNS discovery.

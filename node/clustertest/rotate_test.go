@@ -13,8 +13,8 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
-	"parking/node/lab/testkit"
 	"parking/node/nodetest/machine"
+	"parking/node/testkit"
 )
 
 // cookieFile is a fake cookie file, which several nodes may share.

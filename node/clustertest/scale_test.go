@@ -14,7 +14,7 @@ import (
 
 	"parking/node/core/credential"
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 const (

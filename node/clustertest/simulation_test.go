@@ -15,7 +15,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // If the change log no longer reaches back far enough, a joiner must get the full state instead, without emitting an

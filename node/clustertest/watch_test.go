@@ -12,8 +12,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
 	"parking/node/lab/watch"
+	"parking/node/testkit"
 )
 
 // A viewer collects the events that a node's live page would receive.

@@ -9,8 +9,8 @@ import (
 
 	"parking/node"
 	"parking/node/disk"
-	"parking/node/lab/testkit"
 	"parking/node/nodetest/machine"
+	"parking/node/testkit"
 )
 
 // mistakes holds ways to start a node with a wrong flag. It omits --cluster and --ledger, where a mistake prevents

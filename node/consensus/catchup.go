@@ -7,9 +7,9 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/core/replica"
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // The CRDT ledger fetches missing changes from peers. Under Raft every change comes from the log, so the corresponding

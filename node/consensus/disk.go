@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/disk"
 )
 

@@ -27,8 +27,8 @@ import (
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // A memberList is a fake membership list that several nodes can share.

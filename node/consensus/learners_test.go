@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 )
 
 // A node periodically resends its self-description (a raft.Peer) to every voter, but only to a few learners at a time.

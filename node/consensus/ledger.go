@@ -19,14 +19,14 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/phrase"
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/core/cluster"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
-	"parking/node/core/wait"
 	"parking/node/disk"
 	"parking/node/event"
 	"parking/node/event/news"
+	"parking/node/wait"
 )
 
 // Name identifies this kind of ledger in flags, histories and messages.

@@ -15,8 +15,8 @@ import (
 	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // The nodes take turns to die or leave and then restart. The group must stay available, and each new process must

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parking/lot"
-	"parking/lot/raft"
-	"parking/node/lab/saved"
+	"parking/node/consensus/raft"
+	"parking/node/saved"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parking/lot"
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/core/cluster"
 	"parking/node/event"
 )

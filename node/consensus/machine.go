@@ -12,8 +12,8 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/lot/raft"
 	"parking/lot/wire"
+	"parking/node/consensus/raft"
 	"parking/node/core/replica"
 	"parking/node/event"
 )

@@ -10,7 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/phrase"
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/core/join"
 	"parking/node/disk"
 )

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/event"
 	"parking/node/event/news"
 )

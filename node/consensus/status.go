@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parking/lot/crdt"
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 	"parking/node/event"
 	"parking/node/event/news"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 )
 
 // When a request goes unanswered, the error must blame a link only if its round trip exceeds maxRoundTrip.

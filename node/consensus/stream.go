@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"parking/lot/raft"
 	"parking/lot/wire"
+	"parking/node/consensus/raft"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
 )

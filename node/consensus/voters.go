@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"parking/lot/raft"
+	"parking/node/consensus/raft"
 )
 
 // maxAckInterval is how recently a voter must have acknowledged a message to count as reachable. Descriptions are

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A permission error must suggest chown only for another user's files inside a directory that the user owns. The error

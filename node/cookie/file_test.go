@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func TestLoadMakesTheFileOnce(t *testing.T) {

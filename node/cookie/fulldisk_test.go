@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/disk/fulldisk"
+	"parking/node/testkit/fulldisk"
 )
 
 // On a full disk, Load must leave no file behind and Replace must keep the old cookie.

@@ -119,7 +119,7 @@ func Caution(cookie string) string {
 }
 
 // isQuoted reports whether cookie is wrapped in quotation marks, which a shell would strip but docker run --env-file,
-// for example, does not. The list of marks is duplicated from repl/internal/spelling, which is in a higher layer.
+// for example, does not. The list of marks is duplicated from repl/spelling, which is in a higher layer.
 func isQuoted(cookie string) bool {
 	const marks = "\"'\u201c\u201d\u201e\u2018\u2019\u00ab\u00bb"
 	first, size := utf8.DecodeRuneInString(cookie)

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // In a container the cookie file may itself be a mount point. Replace can't rename over that, so it must overwrite the

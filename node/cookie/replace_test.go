@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 func cookieIn(t *testing.T, text string) (path string) {

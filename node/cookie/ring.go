@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"parking/node/core/credential"
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // maxRetired is how many retired cookies a Ring remembers in order to tell outdated nodes why they are refused.

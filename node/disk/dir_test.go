@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/disk/fulldisk"
 	"parking/node/disk/mapped"
+	"parking/node/testkit/fulldisk"
 )
 
 // openDir opens a journal in a real directory, which is closed when the test ends.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parking/node/disk/fulldisk"
+	"parking/node/testkit/fulldisk"
 )
 
 // On CIFS and FUSE, any system call may fail with EINTR, so the calls listed here must be retried. "1+2" injects EINTR

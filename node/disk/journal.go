@@ -2,7 +2,7 @@
 // recover it on restart. It is used instead of a database such as bbolt, which would fsync twice per commit.
 //
 // A [Journal] appends checksummed records to segment files, and its user periodically compacts them into a snapshot.
-// The records are opaque to this package: package persist supplies them for the CRDT ledger, and lot/raft/saves.go for
+// The records are opaque to this package: package persist supplies them for the CRDT ledger, and node/consensus/raft/saves.go for
 // Raft. Start with this file, then read open.go for recovery and format.go for the file format.
 //
 // The first error stops the journal for good. In particular, a failed fsync is never retried, because the kernel may

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "the seed of TestCrashes; 0: see testkit.Seed")

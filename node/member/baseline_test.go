@@ -20,8 +20,8 @@ import (
 
 	"github.com/hashicorp/serf/serf"
 
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 const (

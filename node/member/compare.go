@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 const (

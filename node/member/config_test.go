@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // sizeRecorder wraps a host to record the size of the largest packet sent.

@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // timeout bounds waits for things that should happen immediately.

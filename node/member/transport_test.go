@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // The mux must peek at each connection's first byte without consuming it. TLS connections must go to Accept, and all

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 // AwaitMembers waits until each of the named nodes sees exactly count members alive, including itself.

@@ -10,10 +10,10 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
 	"parking/node/lab/verdict"
 	"parking/node/member"
 	"parking/node/nodetest"
+	"parking/node/testkit"
 )
 
 // A setup is a ledger, with or without disks.

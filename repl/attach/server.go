@@ -15,7 +15,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
+	"parking/node/wait"
 	"parking/repl"
 	"parking/repl/attach/wire"
 	"parking/repl/attach/wire/wireconnect"

@@ -19,7 +19,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 	"parking/repl"
 	"parking/repl/attach/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // listedByKernel reports whether path is in /proc/net/unix. Unlisted sockets get deleted by systemd-tmpfiles.

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/term"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 	"parking/repl"
 	"parking/repl/prompt"
 )

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 	"parking/repl"
 )
 

@@ -16,12 +16,12 @@ import (
 	"github.com/kballard/go-shellquote"
 	"golang.org/x/sys/unix"
 
-	"parking/node/discover"
 	"parking/node/disk/mapped"
 	"parking/repl"
-	"parking/repl/internal/spelling"
 	"parking/repl/prompt"
+	"parking/repl/rundir"
 	"parking/repl/settings"
+	"parking/repl/spelling"
 )
 
 // maxHistoryBytes caps how much of a history file is read. parking's own history stays below it.
@@ -142,7 +142,7 @@ func (h *historyFile) add(line string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil { // replace the target, not the symlink
 		path = target
 	}
-	if err := discover.ReplaceFile(path, path+".new", []byte(text)); err != nil {
+	if err := rundir.ReplaceFile(path, path+".new", []byte(text)); err != nil {
 		return fmt.Errorf("cannot write %s: %w", h.path, repl.FileCause(err))
 	}
 	settings.InheritOwner(path)

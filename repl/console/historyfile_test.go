@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/disk/fulldisk"
+	"parking/node/testkit/fulldisk"
 	"parking/repl/prompt"
 )
 

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 	"parking/repl/settings"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"

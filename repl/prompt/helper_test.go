@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"

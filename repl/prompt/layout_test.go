@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	"github.com/mattn/go-runewidth"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	"golang.org/x/sys/unix"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 
 	goprompt "github.com/c-bata/go-prompt"
 	"pgregory.net/rapid"

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v4"
 
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 const maxConfigSize = 1 << 20 // in bytes

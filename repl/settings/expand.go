@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // ErrNoHome is returned when a path starts with ~ but $HOME is unset or empty.

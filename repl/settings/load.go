@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"parking/node"
-	"parking/repl/internal/spelling"
+	"parking/repl/spelling"
 )
 
 // Sources records where each setting came from, such as "flag --spaces", "env PARKING_SPACES" or "file lot.yaml". It is

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parking/node/discover"
+	"parking/repl/rundir"
 )
 
 // Env is an environment in the form returned by [os.Environ].
@@ -36,7 +36,7 @@ func (e Env) RuntimeDir() (dir, source string, err error) {
 	if err != nil {
 		return "", "", fmt.Errorf("%w (env %s)", err, own)
 	}
-	dir, err = discover.RuntimeDir(given, e.Get(xdg))
+	dir, err = rundir.RuntimeDir(given, e.Get(xdg))
 	switch {
 	case given != "":
 		return dir, "env " + own, err

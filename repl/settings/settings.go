@@ -22,7 +22,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/core/join"
-	"parking/node/discover/dns"
+	"parking/node/dns"
 	"parking/repl"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"parking/node/cookie"
 	"parking/node/core/credential"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 var begin = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)

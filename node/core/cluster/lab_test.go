@@ -20,10 +20,10 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/credential"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/lab/simnet"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // A lab runs larry's Links against fake peers on a simulated network. The test controls which members larry sees and

@@ -12,8 +12,8 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // drainTimeout is how long in-flight calls get to finish after a link is renewed or its peer leaves.

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parking/lot"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // Bounds on the exponential backoff for reopening a watch stream. It starts short because a dying process stops

@@ -10,8 +10,8 @@ import (
 
 	"parking/lot"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // Every member must be reachable from every other at its advertised address. Serf doesn't check this; it just keeps

@@ -12,8 +12,8 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/core/replica"
-	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/wait"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"parking/node/core/credential"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // RedialWindow is how long the members keep dialling one that has left.

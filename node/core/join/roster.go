@@ -12,8 +12,8 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // redialWait is how long a restarted node's old cluster may take to redial it.

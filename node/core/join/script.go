@@ -11,8 +11,8 @@ import (
 
 	"parking/lot"
 	"parking/node/core/cluster"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // RequirePeer makes Start fail if no other node answers at any address in Join, and isRequired returns true at that point.

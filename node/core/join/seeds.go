@@ -39,7 +39,7 @@ const (
 // start tries the seeds until this node has joined a cluster or should bootstrap one. A node bootstraps if it is the
 // only seed, or if no seed responds in time. In the second case the seeds may form a cluster that is out of reach, so
 // the node enters the Isolated phase. If it bootstraps too early, the search finds the other cluster later and their
-// states merge. Raft logs can't merge; see lot/raft/splitbrain.go.
+// states merge. Raft logs can't merge; see node/consensus/raft/splitbrain.go.
 //
 // start waits indefinitely for the first successful lookup. With MustJoin, it fails on a timeout instead of waiting
 // longer or starting isolated.

@@ -14,8 +14,8 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // A Server is the receiving side of the handshake and the census. It also arbitrates name conflicts.

@@ -14,7 +14,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/event"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A lotModel is a reference implementation of the ledger's rules.

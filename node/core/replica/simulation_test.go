@@ -14,7 +14,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // simWorld simulates CRDT replication and gate placement on one goroutine, without real nodes. Replicas have short logs and

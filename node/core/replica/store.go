@@ -19,8 +19,8 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/wait"
 )
 
 // A Store holds this node's replica of the lot. Its methods are safe for concurrent use.

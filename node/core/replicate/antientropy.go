@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 const (

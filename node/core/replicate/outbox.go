@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"parking/lot/crdt"
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // maxOutbox is the most mutations that one round of gossip carries. Beyond that, the outbox discards them and

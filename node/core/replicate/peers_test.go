@@ -18,8 +18,8 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/replica"
-	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/wait"
 )
 
 type fakePeers struct {

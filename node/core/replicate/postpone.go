@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // Mutations made while a push is in flight must be coalesced into the next one, whether the peer is slow or fast.

@@ -22,9 +22,9 @@ import (
 	"parking/node/core"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
-	"parking/node/core/wait"
 	"parking/node/disk"
 	"parking/node/event"
+	"parking/node/wait"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"weak"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // Limits on a Follower's queue. When a long partition heals, thousands of changes can arrive within milliseconds. A

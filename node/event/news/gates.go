@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"parking/gates"
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // transferInterval is the minimum time between reports. Gates that move within it are coalesced.

@@ -21,11 +21,11 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/replica"
-	"parking/node/core/wait"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/story"
 	"parking/node/lab/verdict"
+	"parking/node/wait"
 )
 
 const (

@@ -20,9 +20,9 @@ import (
 	"parking/lot/wire"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
-	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
 	"parking/node/member"
+	"parking/node/saved"
 )
 
 // inSession calls test in a synctest bubble, with a CRDT cluster of the given size.

@@ -16,9 +16,9 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/lab/history"
-	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
 	"parking/node/member"
+	"parking/node/saved"
 )
 
 // fetchStates returns the reachable members' reports, keyed by node name.

@@ -7,8 +7,8 @@ import (
 	"parking/lot"
 	"parking/node/core/replica"
 	"parking/node/lab/history"
-	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
+	"parking/node/saved"
 )
 
 // completeHistories reconstructs the changes that no process recorded:

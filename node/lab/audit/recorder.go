@@ -9,13 +9,13 @@ import (
 	"parking/lot"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
-	"parking/node/core/wait"
 	"parking/node/disk/mapped"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
-	"parking/node/lab/saved"
+	"parking/node/saved"
+	"parking/node/wait"
 )
 
 // heartbeatInterval is how often a node records that it is alive. A verdict dates a crash by the last heartbeat or

@@ -13,8 +13,8 @@ import (
 	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/history"
-	"parking/node/lab/saved"
 	"parking/node/member"
+	"parking/node/saved"
 )
 
 // A machine's archive can hold histories from unrelated runs of a cluster. A verdict must use only the current run's

@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/core/wait"
 	"parking/node/lab/simnet"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // maxPipeSize bounds the bytes in flight in each direction. Like a socket buffer, a full pipe blocks the writer.

@@ -15,8 +15,8 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 const (

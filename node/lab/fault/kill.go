@@ -10,8 +10,8 @@ import (
 	"parking/lot/phrase"
 	"parking/lot/wire"
 	"parking/node/core/peer"
-	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/wait"
 )
 
 // Kill makes the named node exit without leaving the cluster, like kill -9. An empty name means this node.

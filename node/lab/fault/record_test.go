@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // Three replicas of a fault record heal links, update endpoints and merge in random order. They must converge, and keep

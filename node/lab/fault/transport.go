@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // addDeadProcess creates a history file of the given size and age, and returns its path.

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/disk/fulldisk"
 	"parking/node/disk/mapped"
+	"parking/node/testkit/fulldisk"
 )
 
 // firstSegment is the file name of larry's first segment in cluster g.

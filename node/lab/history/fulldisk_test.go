@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/disk/fulldisk"
 	"parking/node/disk/mapped"
+	"parking/node/testkit/fulldisk"
 )
 
 // A segment must allocate disk space before the log uses it. The log writes to mapped memory, so a full disk would

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // A Host is one node's [member.Transport] on a [Network].

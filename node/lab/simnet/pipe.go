@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"parking/node/core/wait"
+	"parking/node/wait"
 )
 
 // A Pipe is a one-way, in-order byte stream in which each write has its own delivery time. It is safe for concurrent use.

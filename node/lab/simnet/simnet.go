@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 // maxPackets is the size of a host's receive buffer. Packets that don't fit are dropped.

@@ -9,7 +9,7 @@ import (
 	"parking/lot"
 	"parking/lot/spans"
 	"parking/node/lab/history"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // largeSession returns evidence for two nodes, one of which made n changes.

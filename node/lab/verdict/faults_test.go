@@ -8,7 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // For random faults, unexplainedTime must agree with a naive second-by-second model. A second counts as explained if it falls

@@ -10,7 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 var seedFlag = flag.Uint64("verdict.seed", 0, "replay the random session of that seed")

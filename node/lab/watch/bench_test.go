@@ -11,7 +11,7 @@ import (
 	"parking/lot/crdt"
 	"parking/node/core/replica"
 	"parking/node/event"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // Each iteration records one local change and merges one remote change. cpu-ns/op is the CPU time of the whole process,

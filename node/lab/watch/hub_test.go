@@ -18,10 +18,10 @@ import (
 	"connectrpc.com/connect/v2"
 
 	"parking/lot"
-	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/fault"
+	"parking/node/wait"
 )
 
 // A testHub is a running hub with one reader.

@@ -14,7 +14,7 @@ import (
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/lab/internal/shape"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // recordVehicles returns the histories of a cluster after the given number of vehicles have entered.

@@ -23,7 +23,7 @@ type Slide struct {
 	// Hidden lists page elements that are irrelevant to the lesson. See session.Script.Hidden.
 	Hidden string `json:"hidden,omitempty"`
 	// Moment names the past event that the slide explains, so that the page shows it instead of the present.
-	// See repl/lab/page/static/moments.js.
+	// See cmd/internal/page/static/moments.js.
 	Moment string `json:"moment,omitempty"`
 
 	Heading string `json:"heading,omitempty"` // title of the current section

@@ -14,8 +14,8 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/event"
 	"parking/node/event/news"
-	"parking/node/lab/testkit"
 	"parking/node/member"
+	"parking/node/testkit"
 )
 
 func TestSnapshotHasEachField(t *testing.T) {

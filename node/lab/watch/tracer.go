@@ -8,10 +8,10 @@ import (
 	"parking/lot/crdt"
 	"parking/node/core/cluster"
 	"parking/node/core/replica"
-	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/fault"
+	"parking/node/wait"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"parking/node"
 	"parking/node/lab/simnet"
-	"parking/node/lab/testkit"
+	"parking/node/testkit"
 )
 
 // A Process is one run of a node. Edit its Config, then call Start, or Build, Launch and AwaitReady in turn.

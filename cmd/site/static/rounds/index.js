@@ -5,7 +5,7 @@ import { Probes } from './probes.js';
 import { Digests, Pushes } from './pushes.js';
 import { Repairs } from './repairs.js';
 
-/** @type {Record<string, (typeof import('./rounds.js').Rounds)[]>} by the names in repl/lab/session/subject.go */
+/** @type {Record<string, (typeof import('./rounds.js').Rounds)[]>} by the names in cmd/internal/session/subject.go */
 const SUBJECTS = {
   gossip: [Pushes],
   'anti-entropy': [Digests],

@@ -3,7 +3,7 @@
 const NAMES = ['larry', 'gary', 'harry'];
 const CABLES = [['larry', 'gary'], ['larry', 'harry'], ['gary', 'harry']];
 
-// The descriptions of messages come from repl/lab/tab. The picture leaves out all messages that are not about a car.
+// The descriptions of messages come from cmd/internal/tab. The picture leaves out all messages that are not about a car.
 const BRINGS_CARS = /^(the entry of|the missing changes|log entries|news of what is committed)/;
 const SIGNS = { 'log entries': 'question', 'a confirmation': 'yes' };
 

@@ -1,0 +1,58 @@
+// Package wait provides cancellable waits, hedged requests, and non-blocking ways to wake goroutines.
+package wait
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// For sleeps for d. It returns false if ctx is done first.
+func For(ctx context.Context, d time.Duration) bool {
+	return Until(ctx, time.After(d))
+}
+
+// Until blocks until it receives from c or c is closed. It returns false if ctx is done first.
+func Until[T any](ctx context.Context, c <-chan T) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-c:
+		return true
+	}
+}
+
+// TrySend sends v if it can do so without blocking, and otherwise drops it.
+func TrySend[T any](to chan<- T, v T) {
+	select {
+	case to <- v:
+	default:
+	}
+}
+
+// A Signal broadcasts changes, like a [sync.Cond] that works with select. The zero value is ready to use.
+type Signal struct {
+	mu   sync.Mutex
+	next chan struct{} // created on demand by Next
+}
+
+// Next returns a channel that is closed by the next [Signal.Send]. Call it before reading the state you are watching,
+// or you may miss a change.
+func (s *Signal) Next() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next == nil {
+		s.next = make(chan struct{})
+	}
+	return s.next
+}
+
+// Send wakes all current waiters without blocking.
+func (s *Signal) Send() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next != nil {
+		close(s.next)
+		s.next = nil
+	}
+}
