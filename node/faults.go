@@ -38,7 +38,7 @@ type Selection = fault.Selection
 // Before the node is ready, Heal waits, and fails if ctx ends first. If ctx ends later, the heal still spreads in the
 // background. A node that has stopped may still heal the links, but won't retry, so use a running one.
 func (n *Node) Heal(ctx context.Context, which Selection) (healed []fault.Link, unreached []string, apart []fault.Link, err error) {
-	return n.faults.Heal(ctx, which)
+	return n.faults.HealLinks(ctx, which)
 }
 
 // Verdict collects every node's state and history, and checks the session so far against the ledger's guarantees.

@@ -183,14 +183,11 @@ func (s *sim) healSelected(at string, which node.Selection) {
 	mayStayApart := s.isSlow() || refutesSlowly
 	text := fmt.Sprintf("heal %+v", which)
 	run := func(ctx context.Context, n *testNode) error {
-		resumed, _, err := n.HealProcesses(ctx, which)
-		_, _, apart, healErr := n.Heal(ctx, which)
-		backErr := n.Back(ctx, resumed...)
-		isApart := backErr != nil || len(apart) > 0
-		if isApart && !mayStayApart {
-			return errors.Join(backErr, fmt.Errorf("%v stay apart", apart))
+		_, err := n.HealFaults(ctx, which)
+		if mayStayApart && errors.Is(err, lot.Timeout) {
+			return nil
 		}
-		return errors.Join(err, healErr)
+		return err
 	}
 	if s.faults.isAnyPaused() {
 		s.command(at, text, run)

@@ -2,10 +2,12 @@ package fault_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"parking/lot"
 	"parking/node/lab/fault"
 	"parking/node/member"
 )
@@ -58,12 +60,12 @@ func TestFaultsOfLinks(t *testing.T) {
 		l.wantNoError(err)
 		l.want("in force", gary.inForce(), "one way on gary larry, isolate harry on gary harry larry")
 
-		healed, unreached, apart, err := harry.Heal(t.Context(), fault.Selection{Nodes: []string{"gary"}})
+		healed, unreached, apart, err := harry.HealLinks(t.Context(), fault.Selection{Nodes: []string{"gary"}})
 		l.wantNoError(err)
 		l.want("healed", healed, "[gary>harry harry>gary larry>gary]")
 		l.want("unreached and apart", len(unreached)+len(apart), 0)
 		l.want("in force", gary.inForce(), "isolate harry, now only harry<>larry on harry larry")
-		_, _, _, err = gary.Heal(t.Context(), fault.Selection{All: true})
+		_, _, _, err = gary.HealLinks(t.Context(), fault.Selection{All: true})
 		l.wantNoError(err)
 		l.want("in force", larry.inForce(), "")
 		l.want("events", strings.Join(gary.events, ", "),
@@ -85,7 +87,7 @@ func TestRefusedFault(t *testing.T) {
 	})
 }
 
-// After healing a link, Heal must wait three seconds for its endpoints to see each other alive, and report the link if
+// After healing a link, HealLinks must wait three seconds for its endpoints to see each other alive, and report the link if
 // they don't.
 func TestHealReportsDisconnectedNodes(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
@@ -93,11 +95,54 @@ func TestHealReportsDisconnectedNodes(t *testing.T) {
 		l.wantNoError(err)
 		l.change(func() { nodes[1].status = member.Failed })
 		begin := time.Now()
-		_, _, apart, err := nodes[0].Heal(t.Context(), fault.Selection{All: true})
+		_, _, apart, err := nodes[0].HealLinks(t.Context(), fault.Selection{All: true})
 		l.wantNoError(err)
 		l.want("apart", apart, "[larry>gary]")
 		l.want("time", time.Since(begin).Round(time.Second), 3*time.Second)
 	})
+}
+
+// A paused node can't heal its links, so HealFaults must resume it first.
+func TestHealFaultsResumesFirst(t *testing.T) {
+	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
+		larry := nodes[0]
+		_, err := larry.Partition(t.Context(), [][]string{{"gary"}}, "isolate gary")
+		l.wantNoError(err, larry.SetClock(t.Context(), "gary", time.Hour, "clock gary 1h"))
+		_, err = larry.Pause(t.Context(), "gary", 0, "pause gary")
+		l.wantNoError(err)
+
+		healed, err := larry.HealFaults(t.Context(), fault.Selection{All: true})
+
+		l.wantNoError(err)
+		l.want("result of healing", fmt.Sprintf("%+v", healed), "{Links:[gary>larry larry>gary] Unreached:[] Resumed:[gary] Clocks:[gary]}")
+	})
+}
+
+// HealFaults must fail if the nodes still don't see each other afterwards, whichever fault had separated them.
+func TestHealFaultsAwaitsRejoin(t *testing.T) {
+	for _, c := range []struct{ command, want string }{
+		{"isolate gary", `healed, but after 3s larry does not see gary; "members" lists the nodes, and "faults" the active faults`},
+		{"pause gary", `resumed, but after 3s larry does not see gary; "members" lists the nodes`},
+	} {
+		t.Run(c.command, func(t *testing.T) {
+			inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
+				larry := nodes[0]
+				var err error
+				if c.command == "pause gary" {
+					_, err = larry.Pause(t.Context(), "gary", 0, c.command)
+				} else {
+					_, err = larry.Partition(t.Context(), [][]string{{"gary"}}, c.command)
+				}
+				l.wantNoError(err)
+				l.change(func() { nodes[1].status = member.Failed })
+
+				_, err = larry.HealFaults(t.Context(), fault.Selection{All: true})
+
+				l.wantRefusal(err, c.want)
+				l.want("code of the error", string(lot.CodeOf(err)), string(lot.Timeout))
+			})
+		})
+	}
 }
 
 // When a node leaves or restarts, the faults on its links must end, unless they were injected with --keep. A fault

@@ -30,7 +30,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	if res.isSilent() { // it may be paused, and has to be running to handle the request
 		resumed, _, _ := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}})
 		if len(resumed) > 0 {
-			_ = c.Back(ctx, name)
+			_ = c.awaitResumed(ctx, name)
 			res = c.sync(ctx, named(name))[name]
 			if res.isSilent() {
 				return lot.Refuse(lot.Unreachable, "%s was resumed, but does not answer, so it was not killed; "+

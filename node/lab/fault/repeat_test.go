@@ -95,10 +95,10 @@ func TestLimitsOfFaults(t *testing.T) {
 			return err
 		}
 		heal := func(s fault.Selection) error {
-			_, _, _, err := larry.Heal(t.Context(), s)
+			_, _, _, err := larry.HealLinks(t.Context(), s)
 			_, _, failed := larry.HealProcesses(t.Context(), s)
 			if (err == nil) != (failed == nil) {
-				t.Errorf("Heal returned %v, and HealProcesses %v", err, failed)
+				t.Errorf("HealLinks returned %v, and HealProcesses %v", err, failed)
 			}
 			return err
 		}
@@ -141,7 +141,7 @@ func TestManyFaults(t *testing.T) {
 			l.wantNoError(inject())
 			l.wantRefusal(inject(), fmt.Sprintf("gary has %d faults in force; heal some first", fault.MaxFaults))
 			l.want("faults of gary and harry", fmt.Sprint(len(gary.table.Faults()), len(nodes[2].table.Faults())), fmt.Sprint(fault.MaxFaults, 1))
-			healed, _, _, err := larry.Heal(t.Context(), fault.Selection{All: true})
+			healed, _, _, err := larry.HealLinks(t.Context(), fault.Selection{All: true})
 			l.wantNoError(err)
 			l.want("healed", healed, "[gary>larry harry>gary]")
 			l.want("in force", larry.inForce(), "")
