@@ -29,6 +29,11 @@ func (c Code) Error() string { return "lot: " + string(c) }
 type Refusal struct {
 	Code Code
 	Text string // one line that tells the user what went wrong and what to do
+
+	// These repeat parts of Text as data, so that demos and sessions can add advice of their own. They reach an attached
+	// terminal, but aren't sent between nodes.
+	UnknownNode bool   // the request names a node that isn't a member
+	NodeToStart string // the name in the "parking --sname" command that Text recommends, if any
 }
 
 // Refuse returns a [*Refusal] whose text is formatted as by [fmt.Sprintf].

@@ -3,6 +3,7 @@ package repl
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"regexp"
 	"runtime"
@@ -114,13 +115,18 @@ func findCommand(name string) (*Command, error) {
 			spelling.Printable(name))
 	}
 	hint := spelling.DidYouMean(name, names, `"help" lists the commands`)
-	if command := commandSynonyms[strings.TrimPrefix(canonical, "parking.")]; command != "" {
+	guess := strings.TrimPrefix(canonical, "parking.")
+	if command := commandSynonyms[guess]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
 	if hasShell && shellWord.MatchString(canonical) {
 		hint = `it belongs in a shell, so type "quit" first or use another terminal`
 	}
-	return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; %s", spelling.Printable(name), hint)
+	refusal := &lot.Refusal{Code: lot.Usage, Text: fmt.Sprintf(phrase.UnknownCommand+" %.40s; %s", spelling.Printable(name), hint)}
+	if guess == "start" {
+		refusal.NodeToStart = "NAME"
+	}
+	return nil, refusal
 }
 
 // hasShell is false on the site, where parking runs in a browser tab.

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -84,17 +85,16 @@ func appendTime(b []byte, t time.Time, opt Options) []byte {
 	return append(b, clock...)
 }
 
-// whileCutOff ends an event line that addresses the user. [EventText] rewrites it for the log.
-const whileCutOff = "while you were cut off"
-
 // EventText describes an event for the node's log, without the time and the right column.
 func EventText(e node.Event) string {
-	return strings.Replace(describeEvent(e, Options{}).text, whileCutOff, "while this node was cut off", 1)
+	d := describeEvent(e, Options{})
+	return cmp.Or(d.logText, d.text)
 }
 
 // An eventDescription holds the parts of an event's text line and of its JSON document.
 type eventDescription struct {
 	symbol, text, right string
+	logText             string // replaces text in the log, if text addresses the user
 
 	kind   string // the document's "type"
 	fields object // the fields specific to that type
@@ -173,19 +173,22 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 		if e.Here {
 			run = describeRunningGates(e.Gates) + " here"
 		}
+		var logText string
 		switch {
 		case e.Yours:
-			run = fmt.Sprintf("%s took %s %s", name, gates, whileCutOff)
+			run = fmt.Sprintf("%s took %s while you were cut off", name, gates)
+			logText = fmt.Sprintf("%s took %s while this node was cut off", name, gates)
 		case e.From != "":
 			run = fmt.Sprintf("%s took %s because it could not reach %s", name, gates, opt.paintNode(e.From))
 		case reason != "":
 			run += " (" + reason + ")"
 		}
 		return eventDescription{
-			symbol: "#",
-			text:   run,
-			kind:   "gates_started",
-			fields: object{by, {"gates", e.Gates}, {"reason", e.Reason}, {"from", e.From}},
+			symbol:  "#",
+			text:    run,
+			logText: logText,
+			kind:    "gates_started",
+			fields:  object{by, {"gates", e.Gates}, {"reason", e.Reason}, {"from", e.From}},
 		}
 	case node.GatesClosed:
 		return eventDescription{

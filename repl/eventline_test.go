@@ -11,6 +11,12 @@ import (
 	"parking/node/testkit"
 )
 
+// The log has no reader to address as "you".
+func TestEventTextForLog(t *testing.T) {
+	e := node.Event{Kind: node.GatesRun, Gates: []lot.GateID{1, 3}, Node: "larry", From: "gary", Yours: true}
+	checkEqual(t, "logging a takeover of this node's gates", EventText(e), "larry took gates 1 3 while this node was cut off")
+}
+
 // renderEvent runs for every change from another node, so it must allocate only the string that it returns.
 func TestAllocationsOfPrintedLine(t *testing.T) {
 	e := node.Event{At: time.Now(), Kind: node.VehicleCame, Plate: "ABC 123", Gate: 1, Node: "gary"}

@@ -57,13 +57,17 @@ func restartNode(c *call) (answer, error) {
 		return answer{}, err
 	}
 	err := c.engine.Restart(c.ctx, name)
-	if e, ok := errors.AsType[*StartError](err); ok && c.Width > 0 && c.Format != JSON {
+	e, isByHand := errors.AsType[*StartError](err)
+	switch {
+	case isByHand && c.Width > 0 && c.Format != JSON:
 		fmt.Fprintln(c.remarks, e.Line) // printed separately because errors are word-wrapped, which breaks copy and paste
 		text := e.Why + "; the line above starts it in a terminal"
 		if e.Line == e.Masked {
 			text = strings.TrimSpace(text + " " + e.Note)
 		}
 		err = lot.Refuse(lot.Refused, "%s", text)
+	case isByHand:
+		err = &lot.Refusal{Code: lot.Refused, Text: Plain(err), NodeToStart: name}
 	}
 	return c.answerOK(err, "%s starts again", name)
 }

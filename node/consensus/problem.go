@@ -43,6 +43,8 @@ func (l *Ledger) explain(err error) error {
 		return lot.Refuse(lot.Unreachable, "nothing was changed: %v", l.Journal.Err())
 	case errors.Is(err, raft.ErrClosed):
 		return lot.Refuse(lot.Unreachable, "%s is leaving; nothing was changed", l.Self.Node)
+	case errors.Is(err, raft.ErrTooFew):
+		return l.explainNoGroup()
 	}
 	return lot.Refuse(lot.Unreachable, "%s", l.explainProblem(err))
 }
@@ -55,7 +57,7 @@ func (l *Ledger) explainProblem(err error) string {
 	case errors.Is(err, raft.ErrTwoLogs):
 		return l.explainTwoLots()
 	case errors.Is(err, raft.ErrTooFew):
-		return l.explainNoGroup()
+		return l.explainNoGroup().Text
 	}
 	return l.explainNoMajority(l.loop.Status())
 }
@@ -85,14 +87,15 @@ func (l *Ledger) explainTwoLots() string {
 }
 
 // explainNoGroup says why this node hasn't been able to bootstrap or join a group.
-func (l *Ledger) explainNoGroup() string {
+func (l *Ledger) explainNoGroup() *lot.Refusal {
+	r := &lot.Refusal{Code: lot.Unreachable}
 	self := l.Self.Node
 	keeper := l.transport.peerInOtherGroup()
 	switch silent := l.View.Silent(); {
 	case len(silent) > 0 && keeper == "":
-		return fmt.Sprintf("%s is cut off from the lot, which %s may have; %s", self, strings.Join(silent, " or "), l.AdviseOnSilence())
+		r.Text = fmt.Sprintf("%s is cut off from the lot, which %s may have; %s", self, strings.Join(silent, " or "), l.AdviseOnSilence())
 	case keeper != "":
-		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
+		r.Text = fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
 			"type status at %[1]s to see why; if a missing voter had --data, start it with the same --data", keeper, self) + ifInMemory
 	case len(l.View.Live()) < 2:
 		var dataFlag string
@@ -103,11 +106,13 @@ func (l *Ledger) explainNoGroup() string {
 			stored = disk.Lots(parent)
 			foreign = disk.ForeignLots(parent, l.Journal.Cluster, Name)
 		}
-		return fmt.Sprintf("this lot takes entries once 2 nodes run; "+phrase.StartAnother+"parking --sname %s --ledger %s%s "+
-			"(with the same --cookie, if any)",
-			join.SuggestName(l.View, stored, foreign...), Name, dataFlag)
+		r.NodeToStart = join.SuggestName(l.View, stored, foreign...)
+		r.Text = fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s "+
+			"(with the same --cookie, if any)", r.NodeToStart, Name, dataFlag)
+	default:
+		r.Text = `the nodes are still founding their group; try again in a moment, and type "status" at the others if this lasts`
 	}
-	return `the nodes are still founding their group; try again in a moment, and type "status" at the others if this lasts`
+	return r
 }
 
 // countVoters classifies the current voters. A joint configuration also needs a quorum of the outgoing voters, so if

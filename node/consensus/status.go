@@ -97,7 +97,7 @@ func (l *Ledger) Awaited() string {
 	case s.IsSuperseded:
 		return l.explainProblem(raft.ErrTwoLogs)
 	case len(l.View.Silent()) > 0 && !s.IsBootstrapped:
-		return l.explainNoGroup()
+		return l.explainNoGroup().Text
 	case len(l.View.Live()) < 2 && !s.IsBootstrapped:
 		return "waiting for a second node, because one alone cannot keep the lot"
 	case s.Leader == 0:

@@ -115,6 +115,10 @@ func (h handler) Exec(ctx context.Context, req *wire.ExecRequest, stream wirecon
 		last.Code = string(lot.CodeOf(err))
 		last.Error = repl.Plain(err)
 	}
+	if r, ok := errors.AsType[*lot.Refusal](err); ok {
+		last.UnknownNode = r.UnknownNode
+		last.NodeToStart = r.NodeToStart
+	}
 	err = stream.Send(last)
 	if last.Dies {
 		wait.For(ctx, replyGracePeriod) // the client cancels ctx once it has the reply

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 
 	"parking/cmd/internal/process"
 	"parking/cmd/internal/session"
+	"parking/lot"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/console"
@@ -101,7 +101,7 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 		})
 		c.Shell.FallbackDirs = []string{s.group.Dir(), filepath.Dir(script.File)}
 		c.Shell.OnFailure = func(err error) {
-			if strings.Contains(err.Error(), "parking --sname") {
+			if r, ok := errors.AsType[*lot.Refusal](err); ok && r.NodeToStart != "" {
 				s.explainOtherTerminal(c.Shell.Remarks)
 			}
 		}

@@ -365,6 +365,9 @@ func TestCommandsAfterSession(t *testing.T) {
 		"a wrong one":        {"start larry\n", "track_exit X\n", 1, ", ok\n", "stdin:1: X is not in the lot"},
 		"after a failure":    {"start larry\n! larry> spaces\n", "spaces\n", 1, ", failed\n100 spaces: 0 taken, 100 free\n", "the command did not fail"},
 		"without a node":     {"start larry\nkill larry\n", "spaces\n", 0, ", ok\n", "all nodes have stopped\n"},
+		"advice of raft":     {"start larry --ledger raft\n", "track_entry A 1\n", 1, ", ok\n", "note: to reach this demo from another terminal"},
+		"advice of restart":  {"start larry\n", "restart moe\n", 1, ", ok\n", "note: to reach this demo from another terminal"},
+		"advice as a step":   {"start larry --ledger raft\nlarry> track_entry A 1\n", "", 1, ", failed\n", `write "start gary" above this line`},
 		"for the first left": {"start larry gary\nkill larry\n", "status\n", 0, " node          gary\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"parking/lot"
-	"parking/lot/phrase"
 	"parking/node"
 	"parking/repl"
 )
@@ -58,13 +56,11 @@ var (
 	errSleep  = errors.New(`a session can't sleep; wait for a condition instead, with "NAME> await CONDITION"`)
 )
 
-// startAdvice matches a refusal's advice to start a node from a shell, where it wouldn't find the session's cluster.
-var startAdvice = regexp.MustCompile(phrase.StartAnother + `parking --sname (\S+)`)
-
-// adviseOnRefusal translates a node's advice into a step, or returns "" if there's no need to.
-func adviseOnRefusal(refusal error) string {
-	if m := startAdvice.FindStringSubmatch(refusal.Error()); m != nil {
-		return fmt.Sprintf(`; to add a node to a session, write "start %s" above this line`, m[1])
+// adviseOnRefusal translates the advice to start a node from a shell, where it wouldn't find the session's cluster, into
+// a step. It returns "" if the error has no such advice.
+func adviseOnRefusal(err error) string {
+	if r, ok := errors.AsType[*lot.Refusal](err); ok && r.NodeToStart != "" {
+		return fmt.Sprintf(`; to add a node to a session, write "start %s" above this line`, r.NodeToStart)
 	}
 	return ""
 }
@@ -85,9 +81,10 @@ func (c *command) noteTypo(p *player, got answer, want []expectation) {
 	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
 		return
 	}
-	why := repl.Plain(got.refusal)
-	if lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, phrase.UnknownNode) {
-		p.note(c.number, "this line may be passing only because of a typo (%s); fix it, or add that error as its expected output", why)
+	r, isRefusal := errors.AsType[*lot.Refusal](got.refusal)
+	if lot.CodeOf(got.refusal) == lot.Usage || isRefusal && r.UnknownNode {
+		p.note(c.number, "this line may be passing only because of a typo (%s); fix it, or add that error as its expected output",
+			repl.Plain(got.refusal))
 	}
 }
 

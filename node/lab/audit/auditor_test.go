@@ -142,7 +142,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))
 			s.exchange()
-			last.end("")
+			last.end()
 			s.setStatus("n6", member.Failed)
 			takeOver(gates)
 			verdict("kept", "n1 n2 n3 n4 n5", strings.TrimSpace(strings.Repeat("n6 ", round+1)), "")
@@ -152,7 +152,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		}
 		fifth := s.nodes[4]
 		gates := fifth.running()
-		fifth.end("left")
+		fifth.leave()
 		s.setStatus("n5", member.Left)
 		takeOver(gates)
 		verdict("kept", "n1 n2 n3 n4 n6", "n5 n6 n6", "")
@@ -272,7 +272,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 		since := time.Now().Add(-time.Hour)
 		saved.Load(s.nodes[2].Ledger, []lot.Vehicle{{Plate: "C", Entry: lot.Entry{Gate: 10, Node: "moe", Since: since}}, {Plate: "D", Entry: lot.Entry{Gate: 12, Node: "n1", Since: since}}})
 		s.exchange()
-		s.nodes[3].end("")
+		s.nodes[3].end()
 		time.Sleep(time.Second) // wait out the keep-alive that hides a new member's failure
 		s.setStatus("n4", member.Failed)
 		stories := make(map[string]bool)

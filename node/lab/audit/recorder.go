@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/disk/mapped"
@@ -55,7 +56,13 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 	bus.Command.Attach(a.recordCommand)
 	event.On[news.Read](bus).Attach(func(e news.Read) { log.Add(history.AnsweredRead(e.Start, e.Stamp)) })
 	bus.Refusal.Attach(a.recordRefusal)
-	bus.End.Attach(func(e event.End) { log.Add(history.Record{Kind: history.Ended, Text: e.Why}) })
+	bus.End.Attach(func(e event.End) {
+		why := phrase.Left
+		if e.KilledBy != "" {
+			why = phrase.KilledBy + e.KilledBy
+		}
+		log.Add(history.Record{Kind: history.Ended, Text: why})
+	})
 }
 
 // Run records heartbeats and changes in [Auditor.IsHindered] until ctx is done. Without a history, it returns at once.

@@ -70,8 +70,10 @@ func TestEventsAreRecorded(t *testing.T) {
 		apply(lot.Change{ChangeID: lot.ChangeID{Host: gary, Seq: first + 8}, Kind: lot.Entered})
 		record(history.Record{Kind: history.Saw, Host: gary, First: first + 8, Last: first + 8})
 	}
-	bus.End.Emit(event.End{Why: "left"})
+	bus.End.Emit(event.End{})
 	record(history.Record{Kind: history.Ended, Text: "left"})
+	bus.End.Emit(event.End{KilledBy: "gary"})
+	record(history.Record{Kind: history.Ended, Text: "killed by gary"})
 	h, ok := history.Read(a.History.Segments())
 	if !ok {
 		t.Fatal("the history cannot be read")

@@ -167,13 +167,16 @@ func (a agent) ReportDeath(member.Death) error { return nil }
 func (a agent) RefuteLeave(string)             {}
 func (a agent) Join(string) error              { return nil }
 
-// end stops the node and records the given reason. An empty reason simulates a kill.
-func (n *node) end(why string) {
+// leave stops the node gracefully.
+func (n *node) leave() {
+	n.bus.End.Emit(event.End{})
+	n.end()
+}
+
+// end stops the node without a trace in its history, as SIGKILL does.
+func (n *node) end() {
 	if n.stop == nil {
 		return
-	}
-	if why != "" {
-		n.bus.End.Emit(event.End{Why: why})
 	}
 	n.cutOff()
 	n.Close()

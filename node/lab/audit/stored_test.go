@@ -199,7 +199,7 @@ func (a failingArchive) Stored() ([]history.Stored, error) {
 // are readable.
 func TestArchiveFails(t *testing.T) {
 	inSession(t, 3, func(t *testing.T, s *session) {
-		s.nodes[2].end("left")
+		s.nodes[2].leave()
 		s.setStatus("n3", member.Left)
 		for _, archive := range []history.Archive{failingArchive{s.archive}, nil} {
 			n := s.nodes[1]

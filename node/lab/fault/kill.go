@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/lot/phrase"
 	"parking/lot/wire"
 	"parking/node/core/peer"
 	"parking/node/event"
@@ -74,6 +73,6 @@ func (c *Controller) handleKill(by lot.Host, _ *wire.KillRequest) *wire.KillRepl
 }
 
 func (c *Controller) exit(by string) {
-	c.cfg.Bus.End.Emit(event.End{Why: phrase.KilledBy + by})
+	c.cfg.Bus.End.Emit(event.End{KilledBy: by})
 	c.cfg.Die()
 }

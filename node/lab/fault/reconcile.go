@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/lot/phrase"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/event"
@@ -167,7 +166,7 @@ func (c *Controller) recordExit(h lot.Host, how wire.KnownFaults_End_Life) {
 // announceLeave does a final sync after a graceful leave, because Serf's announcement can't cross a cut. That also hands
 // over any records that only this node has.
 func (c *Controller) announceLeave(e event.End) {
-	if e.Why != phrase.Left {
+	if e.KilledBy != "" {
 		return
 	}
 	c.hasLeft.Store(true)

@@ -210,8 +210,10 @@ type ExecReply struct {
 	Done          bool                   `protobuf:"varint,3,opt,name=done,proto3" json:"done,omitempty"`      // marks the final reply, the only one that may set code, error or dies
 	Code          string                 `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"`       // a lot.Code; empty on success
 	Error         string                 `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	Dies          bool                   `protobuf:"varint,6,opt,name=dies,proto3" json:"dies,omitempty"`        // the node is about to exit because of "kill-node"
-	Document      []byte                 `protobuf:"bytes,7,opt,name=document,proto3" json:"document,omitempty"` // a chunk of the answer as JSON, if Options.document is set
+	Dies          bool                   `protobuf:"varint,6,opt,name=dies,proto3" json:"dies,omitempty"`                                   // the node is about to exit because of "kill-node"
+	Document      []byte                 `protobuf:"bytes,7,opt,name=document,proto3" json:"document,omitempty"`                            // a chunk of the answer as JSON, if Options.document is set
+	UnknownNode   bool                   `protobuf:"varint,8,opt,name=unknown_node,json=unknownNode,proto3" json:"unknown_node,omitempty"`  // with error; see lot.Refusal
+	NodeToStart   string                 `protobuf:"bytes,9,opt,name=node_to_start,json=nodeToStart,proto3" json:"node_to_start,omitempty"` // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -293,6 +295,20 @@ func (x *ExecReply) GetDocument() []byte {
 		return x.Document
 	}
 	return nil
+}
+
+func (x *ExecReply) GetUnknownNode() bool {
+	if x != nil {
+		return x.UnknownNode
+	}
+	return false
+}
+
+func (x *ExecReply) GetNodeToStart() string {
+	if x != nil {
+		return x.NodeToStart
+	}
+	return ""
 }
 
 type WatchRequest struct {
@@ -657,7 +673,7 @@ const file_repl_attach_attach_proto_rawDesc = "" +
 	"\x04_ack\"W\n" +
 	"\vExecRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\fR\x04line\x124\n" +
-	"\aoptions\x18\x02 \x01(\v2\x1a.parking.attach.v1.OptionsR\aoptions\"\xa5\x01\n" +
+	"\aoptions\x18\x02 \x01(\v2\x1a.parking.attach.v1.OptionsR\aoptions\"\xec\x01\n" +
 	"\tExecReply\x12\x10\n" +
 	"\x03out\x18\x01 \x01(\fR\x03out\x12\x18\n" +
 	"\aremarks\x18\x02 \x01(\fR\aremarks\x12\x12\n" +
@@ -665,7 +681,9 @@ const file_repl_attach_attach_proto_rawDesc = "" +
 	"\x04code\x18\x04 \x01(\tR\x04code\x12\x14\n" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12\x12\n" +
 	"\x04dies\x18\x06 \x01(\bR\x04dies\x12\x1a\n" +
-	"\bdocument\x18\a \x01(\fR\bdocument\"w\n" +
+	"\bdocument\x18\a \x01(\fR\bdocument\x12!\n" +
+	"\funknown_node\x18\b \x01(\bR\vunknownNode\x12\"\n" +
+	"\rnode_to_start\x18\t \x01(\tR\vnodeToStart\"w\n" +
 	"\fWatchRequest\x124\n" +
 	"\aoptions\x18\x01 \x01(\v2\x1a.parking.attach.v1.OptionsR\aoptions\x121\n" +
 	"\x06events\x18\x02 \x01(\x0e2\x19.parking.attach.v1.EventsR\x06events\"S\n" +
