@@ -9,6 +9,7 @@ import (
 	"parking/lot"
 	"parking/node/cookie"
 	"parking/node/cookie/rotation"
+	"parking/repl/safefile"
 	"parking/repl/spelling"
 )
 
@@ -51,7 +52,7 @@ func resolveCookieFile(c *call) (answer, error) {
 		}
 		if err != nil { // don't echo FILE, in case the user typed the cookie itself
 			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; "+
-				"give its whole path, as in /run/secrets/cookie, and never the cookie itself", FileCause(err))
+				"give its whole path, as in /run/secrets/cookie, and never the cookie itself", safefile.Cause(err))
 		}
 		line = Parse("cookie " + c.Args[0] + " " + Quote(path))
 	}

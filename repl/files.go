@@ -7,16 +7,8 @@ import (
 	"syscall"
 
 	"parking/lot"
+	"parking/repl/safefile"
 )
-
-// FileCause returns the errno inside err, or err if there is none. This strips the path, which may be a temporary file's,
-// so that the caller can report the name the user typed.
-func FileCause(err error) error {
-	if cause, ok := errors.AsType[syscall.Errno](err); ok {
-		return cause
-	}
-	return err
-}
 
 // expandHome expands ~ in a file argument. As in a Unix shell, quoting suppresses the expansion.
 func (s *Shell) expandHome(name string, isQuoted bool) (string, error) {
@@ -56,7 +48,7 @@ func OpenText(content, name, path string, canWait bool) (*os.File, error) {
 		f, err = os.Open(path)
 	}
 	if err != nil {
-		return nil, lot.Refuse(lot.Usage, "cannot read %s in %q: %v", content, name, FileCause(err))
+		return nil, lot.Refuse(lot.Usage, "cannot read %s in %q: %v", content, name, safefile.Cause(err))
 	}
 	return f, nil
 }

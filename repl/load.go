@@ -12,6 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/repl/lotfile"
+	"parking/repl/safefile"
 	"parking/repl/spelling"
 )
 
@@ -33,7 +34,7 @@ func sendSavedLot(c *call) (answer, error) {
 	name := c.Args[0]
 	path, err := s.savedLotPath(name, c.lastArgQuoted)
 	if err != nil {
-		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
+		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
 	}
 	// Fall back from SaveDir to the current directory.
 	if _, statErr := os.Stat(path); statErr != nil && s.SaveDir != "" {
@@ -64,7 +65,7 @@ func sendSavedLot(c *call) (answer, error) {
 	hash := sha256.New()
 	_, err = io.Copy(io.MultiWriter(compressor, hash), content())
 	if err := cmp.Or(err, compressor.Close(), encoder.Close()); err != nil {
-		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
+		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
 	}
 	target, err := c.queryVersion()
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/repl/lotfile"
+	"parking/repl/safefile"
 )
 
 //go:embed lotfile/testdata/example.json
@@ -114,7 +115,7 @@ func TestSaveReplacesWhatLoadReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, loadErr := lotfile.Read("x", strings.NewReader(text))
-		saveErr := CheckReplaceable(file, "a saved lot", lotfile.Recognize)
+		saveErr := safefile.Check(file, "a saved lot", lotfile.Recognize)
 		if (loadErr == nil) != want || (saveErr == nil) != want {
 			t.Errorf("%.80q: load says %v, and save says %v", text, loadErr, saveErr)
 		}

@@ -20,6 +20,7 @@ import (
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/repl/lotfile"
+	"parking/repl/safefile"
 )
 
 const missedNote = "because it " + missedReason + "\n"
@@ -306,7 +307,7 @@ func TestSaveKeepsFileThatAppearsDuringRead(t *testing.T) {
 			dir := t.TempDir()
 			writeFiles(t, dir, before)
 			var replaceErr error
-			session := &busyLot{onRead: func(*busyLot) { replaceErr = ReplaceFile(filepath.Join(dir, "lot"), []byte(newer), 0o600) }}
+			session := &busyLot{onRead: func(*busyLot) { replaceErr = safefile.Replace(filepath.Join(dir, "lot"), []byte(newer), 0o600) }}
 
 			remarks, err := saveFrom(t, session, dir, "lot")
 

@@ -8,6 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/repl/lotfile"
+	"parking/repl/safefile"
 )
 
 // saveReading pipes the node's copy of the lot into file, without buffering it. The file is replaced only on success. The
@@ -56,7 +57,7 @@ func (c *call) saveReading(file lotFile, noMajority error) (*readingStream, erro
 		return cmp.Or(err, r.err)
 	}
 	whyKeep := func() string { return c.whyKeep(file, before) }
-	note, err := replaceWithBackup(file.name, file.path, 0o600, write, whyKeep) // only the user may read the plates
+	note, err := safefile.StreamWithBackup(file.name, file.path, 0o600, write, whyKeep) // only the user may read the plates
 	if note != "" {
 		c.printRemark("%s", note)
 	}

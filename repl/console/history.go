@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/disk/mapped"
-	"parking/repl"
 	"parking/repl/prompt"
 	"parking/repl/rundir"
+	"parking/repl/safefile"
 	"parking/repl/settings"
 	"parking/repl/spelling"
 )
@@ -143,7 +143,7 @@ func (h *historyFile) add(line string) error {
 		path = target
 	}
 	if err := rundir.ReplaceFile(path, path+".new", []byte(text)); err != nil {
-		return fmt.Errorf("cannot write %s: %w", h.path, repl.FileCause(err))
+		return fmt.Errorf("cannot write %s: %w", h.path, safefile.Cause(err))
 	}
 	settings.InheritOwner(path)
 	return nil

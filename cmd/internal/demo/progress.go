@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"parking/cmd/internal/session"
-	"parking/repl"
 	"parking/repl/rundir"
+	"parking/repl/safefile"
 	"parking/repl/settings"
 )
 
@@ -98,7 +98,7 @@ func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 			return err
 		}
 		defer settings.InheritOwner(p.path)
-		return repl.ReplaceFile(p.path, text, 0o600)
+		return safefile.Replace(p.path, text, 0o600)
 	})
 	if err := cmp.Or(mkdirErr, saveErr); err != nil {
 		return fmt.Errorf("cannot save your progress: %w; set XDG_STATE_HOME to a writable directory", err)

@@ -9,6 +9,7 @@ import (
 	"parking/lot/phrase"
 	"parking/node/lab/story"
 	"parking/repl"
+	"parking/repl/safefile"
 	"parking/repl/settings"
 )
 
@@ -24,15 +25,15 @@ func SaveStory(env settings.Env, path, text string, remarks io.Writer) error {
 	if err != nil {
 		return err
 	}
-	err = repl.CheckReplaceable(path, "a story", isStory)
+	err = safefile.Check(path, "a story", isStory)
 	if err == nil {
 		var note string
-		if note, err = repl.ReplaceKeepingOld(path, []byte(text), 0o644); note != "" {
+		if note, err = safefile.ReplaceWithBackup(path, []byte(text), 0o644); note != "" {
 			fmt.Fprintln(remarks, note)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, repl.FileCause(err))
+		return fmt.Errorf("cannot write %s: %w", path, safefile.Cause(err))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"parking/node/core/lifecycle"
 	"parking/repl"
+	"parking/repl/safefile"
 	"parking/repl/settings"
 )
 
@@ -74,7 +75,7 @@ func (h *Node) writeRescue() (path string, err error) {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return "", err
 	}
-	repl.SyncParent(path)
+	safefile.SyncParent(path)
 	pruneRescues(path, maxRescues, maxRescueBytes)
 	return path, nil
 }

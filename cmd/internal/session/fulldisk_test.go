@@ -9,7 +9,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"parking/node/testkit/fulldisk"
-	"parking/repl"
+	"parking/repl/safefile"
 )
 
 func TestRecordingOnFullDisk(t *testing.T) {
@@ -68,7 +68,7 @@ func TestUpdateOnFullDisk(t *testing.T) {
 	create := func(path string) error {
 		err := renameio.WriteFile(path, []byte("start larry\nlarry> read\n   x\n"), 0o600)
 		if err != nil {
-			return fmt.Errorf("%s: %w", path, repl.FileCause(err))
+			return fmt.Errorf("%s: %w", path, safefile.Cause(err))
 		}
 		return nil
 	}

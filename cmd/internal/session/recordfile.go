@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/disk/mapped"
-	"parking/repl"
+	"parking/repl/safefile"
 )
 
 // recordingHeader recognizes our own .cast and .svg files.
@@ -28,12 +28,12 @@ func Record(cfg RecordConfig) (*Recording, error) {
 	if err := CheckRecording(cfg.Path); err != nil {
 		return nil, err
 	}
-	err := repl.CheckReplaceable(cfg.Path, "a recording", isRecording)
+	err := safefile.Check(cfg.Path, "a recording", isRecording)
 	if err == nil {
 		err = mapped.Access(filepath.Dir(cfg.Path), unix.W_OK) // fail now rather than after the whole session
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", cfg.Path, repl.FileCause(err))
+		return nil, fmt.Errorf("%s: %w", cfg.Path, safefile.Cause(err))
 	}
 	return &Recording{cfg: cfg, began: time.Now()}, nil
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 
-	"parking/repl"
+	"parking/repl/safefile"
 )
 
 // RecordConfig configures a [Recording].
@@ -110,7 +110,7 @@ func (r *Recording) Close(passed bool) error {
 	if !passed && ext == ".svg" {
 		return errors.New("not written because the session failed")
 	}
-	return repl.ReplaceFile(r.cfg.Path, renderers[ext](r), 0o644)
+	return safefile.Replace(r.cfg.Path, renderers[ext](r), 0o644)
 }
 
 // renderCast encodes the recording for asciinema; see https://docs.asciinema.org/manual/asciicast/v2/.

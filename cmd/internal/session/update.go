@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"parking/repl"
+	"parking/repl/safefile"
 )
 
 // sourceLines is a script being edited, with one element per original line, terminator included. An edited element may
@@ -49,7 +49,7 @@ func (r Report) Save(path string) error {
 	if string(now) != r.source {
 		return fmt.Errorf("%s was not updated because it changed while the session was playing", path)
 	}
-	if err := repl.ReplaceFile(path, []byte(strings.Join(r.updated, "")), 0o644); err != nil {
+	if err := safefile.Replace(path, []byte(strings.Join(r.updated, "")), 0o644); err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package repl
+package safefile
 
 import "os"
 

@@ -1,4 +1,4 @@
-package repl
+package safefile
 
 import (
 	"bytes"
@@ -15,10 +15,10 @@ import (
 	"parking/repl/spelling"
 )
 
-// ReplaceKeepingOld is like [ReplaceFile], but first backs up a file that has other content. It returns a note for the user
+// ReplaceWithBackup is like [Replace], but first backs up a file that has other content. It returns a note for the user
 // if it has made a backup.
-func ReplaceKeepingOld(path string, content []byte, permissions fs.FileMode) (note string, err error) {
-	return replaceWithBackup(path, path, permissions, writeBytes(content), func() string {
+func ReplaceWithBackup(path string, content []byte, permissions fs.FileMode) (note string, err error) {
+	return StreamWithBackup(path, path, permissions, writeBytes(content), func() string {
 		old, err := os.ReadFile(path)
 		isRedundant := err == nil && (len(old) == 0 || bytes.Equal(old, content))
 		if isRedundant || errors.Is(err, fs.ErrNotExist) {
@@ -28,13 +28,14 @@ func ReplaceKeepingOld(path string, content []byte, permissions fs.FileMode) (no
 	})
 }
 
-// replaceWithBackup is like streamToFile, but backs up the old file if whyKeep gives a reason. It asks as late as it can,
-// because another process may have replaced the file in the meantime. name is the path as the user typed it.
-func replaceWithBackup(
+// StreamWithBackup is like [ReplaceWithBackup], but gets the content from write, and backs up the old file only if whyKeep gives
+// a reason. It asks as late as it can, because another process may have replaced the file in the meantime. name is the path as
+// the user typed it.
+func StreamWithBackup(
 	name, path string, permissions fs.FileMode, write func(io.Writer) error, whyKeep func() string,
 ) (note string, err error) {
 	b := &backup{path: path}
-	err = streamToFile(path, permissions, write, func() error { return b.create(whyKeep()) })
+	err = stream(path, permissions, write, func() error { return b.create(whyKeep()) })
 	if err != nil {
 		b.discard()
 	}
@@ -69,7 +70,7 @@ func (b *backup) create(reason string) error {
 		}
 	}
 	if err != nil {
-		return lot.Refuse(lot.Refused, "the old file %s, and backing it up failed: %v; save to another file", b.reason, FileCause(err))
+		return lot.Refuse(lot.Refused, "the old file %s, and backing it up failed: %v; save to another file", b.reason, Cause(err))
 	}
 	b.suffix = suffix
 	return nil

@@ -1,25 +1,37 @@
-package repl
+package safefile
 
 import (
 	"errors"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
-
-	"parking/node/testkit"
 )
 
 func mustReplace(t *testing.T, path string) {
 	t.Helper()
-	if err := ReplaceFile(path, []byte("new"), 0o600); err != nil {
+	if err := Replace(path, []byte("new"), 0o600); err != nil {
 		t.Fatalf("replacing %s: got %v, want success", path, err)
 	}
+}
+
+func readFiles(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := make(map[string]string)
+	for _, e := range entries {
+		content, err := os.ReadFile(filepath.Join(dir, e.Name()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[e.Name()] = string(content)
+	}
+	return files
 }
 
 func checkContent(t *testing.T, path, want string) {
@@ -36,7 +48,7 @@ func TestTemporaryFileIsBesideTarget(t *testing.T) {
 	t.Setenv("TMPDIR", temp)
 	var beside, elsewhere int
 
-	err := streamToFile(filepath.Join(dir, "lot"), 0o644, func(io.Writer) error {
+	err := stream(filepath.Join(dir, "lot"), 0o644, func(io.Writer) error {
 		beside = len(readFiles(t, dir))
 		elsewhere = len(readFiles(t, temp))
 		return nil
@@ -50,66 +62,7 @@ func TestTemporaryFileIsBesideTarget(t *testing.T) {
 	}
 }
 
-// If root saves over a user's file, as a cron job might, the user must keep access to the file and its backup.
-func TestSaveKeepsOwnerGroupAndMode(t *testing.T) {
-	type access struct {
-		uid, gid uint32
-		mode     fs.FileMode
-	}
-	want := access{uid: 4241, gid: 4242, mode: 0o660}
-	dir := t.TempDir()
-	writeFiles(t, dir, map[string]string{"lot": fileWith(otherVehicle)})
-	if err := os.Chmod(filepath.Join(dir, "lot"), want.mode); err != nil {
-		t.Fatal(err)
-	}
-	testkit.GiveAway(t, filepath.Join(dir, "lot"), int(want.uid), int(want.gid))
-
-	if _, err := saveSmallLot(t, dir, "lot"); err != nil {
-		t.Fatalf("saving over another user's file: got %v, want success", err)
-	}
-
-	for _, name := range []string{"lot", "lot.bak"} {
-		info, err := os.Stat(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		stat := info.Sys().(*syscall.Stat_t)
-		if got := (access{stat.Uid, stat.Gid, info.Mode()}); got != want {
-			t.Errorf("after saving, %s has the owner, group and mode %v, want %v", name, got, want)
-		}
-	}
-}
-
-// A rename ignores the permissions of the file that it replaces, and so does root. Both must respect a read-only file anyway.
-func TestReadOnlyFileIsRefused(t *testing.T) {
-	for name, replace := range map[string]func(path string) error{
-		"CheckReplaceable": func(path string) error { return CheckReplaceable(path, "a lot", func(io.Reader) bool { return true }) },
-		"ReplaceFile":      func(path string) error { return ReplaceFile(path, []byte("new"), 0o600) },
-		"save": func(path string) error {
-			_, err := saveSmallLot(t, "", path)
-			return err
-		},
-	} {
-		for _, old := range []string{"", fileWith(otherVehicle)} {
-			dir := t.TempDir()
-			path := filepath.Join(dir, "lot")
-			writeFiles(t, dir, map[string]string{"lot": old})
-			if err := os.Chmod(path, 0o444); err != nil {
-				t.Fatal(err)
-			}
-
-			err := replace(path)
-
-			if want := "it is read-only"; err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s on a read-only file of %d bytes: got %v, want an error that says %q", name, len(old), err, want)
-			}
-			checkContent(t, path, old)
-			checkFileNames(t, dir, "after "+name, "lot")
-		}
-	}
-}
-
-func TestReplaceFileFollowsLinks(t *testing.T) {
+func TestReplaceFollowsLinks(t *testing.T) {
 	for name, c := range map[string]struct {
 		links      map[string]string // symlinks to create, alongside a/b/ and a/old
 		path, want string
@@ -147,8 +100,10 @@ func TestReplaceFileFollowsLinks(t *testing.T) {
 // can take effect and still report an error.
 func TestBackupOutlivesReplacedFile(t *testing.T) {
 	dir := t.TempDir()
-	writeFiles(t, dir, map[string]string{"lot": "old"})
 	b := &backup{path: filepath.Join(dir, "lot")}
+	if err := os.WriteFile(b.path, []byte("old"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	if err := b.create("is needed"); err != nil {
 		t.Fatal(err)
 	}

@@ -2,13 +2,18 @@ package repl
 
 import (
 	"errors"
+	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
+	"parking/node/testkit"
 	"parking/node/testkit/fulldisk"
+	"parking/repl/safefile"
 )
 
 const otherVehicle = `{"plate":"OTHER","gate":1,"node":"larry","since":"2000-01-01T00:00:00Z"}`
@@ -42,6 +47,13 @@ func readFiles(t *testing.T, dir string) map[string]string {
 		files[e.Name()] = string(content)
 	}
 	return files
+}
+
+func checkContent(t *testing.T, path, want string) {
+	t.Helper()
+	if got, err := os.ReadFile(path); string(got) != want {
+		t.Errorf("reading %s: got %q, %v; want %q", path, got, err, want)
+	}
 }
 
 func saveSmallLot(t *testing.T, dir, name string) (remarks string, err error) {
@@ -161,5 +173,64 @@ func TestFailedBackupChangesNothing(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// If root saves over a user's file, as a cron job might, the user must keep access to the file and its backup.
+func TestSaveKeepsOwnerGroupAndMode(t *testing.T) {
+	type access struct {
+		uid, gid uint32
+		mode     fs.FileMode
+	}
+	want := access{uid: 4241, gid: 4242, mode: 0o660}
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"lot": fileWith(otherVehicle)})
+	if err := os.Chmod(filepath.Join(dir, "lot"), want.mode); err != nil {
+		t.Fatal(err)
+	}
+	testkit.GiveAway(t, filepath.Join(dir, "lot"), int(want.uid), int(want.gid))
+
+	if _, err := saveSmallLot(t, dir, "lot"); err != nil {
+		t.Fatalf("saving over another user's file: got %v, want success", err)
+	}
+
+	for _, name := range []string{"lot", "lot.bak"} {
+		info, err := os.Stat(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		stat := info.Sys().(*syscall.Stat_t)
+		if got := (access{stat.Uid, stat.Gid, info.Mode()}); got != want {
+			t.Errorf("after saving, %s has the owner, group and mode %v, want %v", name, got, want)
+		}
+	}
+}
+
+// A rename ignores the permissions of the file that it replaces, and so does root. Both must respect a read-only file anyway.
+func TestReadOnlyFileIsRefused(t *testing.T) {
+	for name, replace := range map[string]func(path string) error{
+		"safefile.Check":   func(path string) error { return safefile.Check(path, "a lot", func(io.Reader) bool { return true }) },
+		"safefile.Replace": func(path string) error { return safefile.Replace(path, []byte("new"), 0o600) },
+		"save": func(path string) error {
+			_, err := saveSmallLot(t, "", path)
+			return err
+		},
+	} {
+		for _, old := range []string{"", fileWith(otherVehicle)} {
+			dir := t.TempDir()
+			path := filepath.Join(dir, "lot")
+			writeFiles(t, dir, map[string]string{"lot": old})
+			if err := os.Chmod(path, 0o444); err != nil {
+				t.Fatal(err)
+			}
+
+			err := replace(path)
+
+			if want := "it is read-only"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s on a read-only file of %d bytes: got %v, want an error that says %q", name, len(old), err, want)
+			}
+			checkContent(t, path, old)
+			checkFileNames(t, dir, "after "+name, "lot")
+		}
 	}
 }

@@ -100,31 +100,6 @@ func TestSaveToMountedFile(t *testing.T) {
 	}
 }
 
-// If stdout is redirected to a file, saving to /dev/stdout must replace that file. A symlink into /proc/self/fd stands
-// in for /dev/stdout.
-func TestReplaceRedirectedOutput(t *testing.T) {
-	dir := t.TempDir()
-	out, err := os.Create(filepath.Join(dir, "out"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer out.Close()
-	stdout := filepath.Join(t.TempDir(), "stdout")
-	if err := os.Symlink(fmt.Sprint("/proc/self/fd/", out.Fd()), stdout); err != nil {
-		t.Fatal(err)
-	}
-
-	mustReplace(t, stdout)
-	err = ReplaceFile(stdout, []byte("newer"), 0o600) // the descriptor now refers to a deleted file
-
-	if want := "deleted file"; !strings.Contains(fmt.Sprint(err), want) {
-		t.Errorf("replacing it again: got %v, want an error about a %s", err, want)
-	}
-	if got, want := readFiles(t, dir), map[string]string{"out": "new"}; !maps.Equal(got, want) {
-		t.Errorf("replacing redirected output: got the files %q, want %q", got, want)
-	}
-}
-
 // aclWithReader encodes a POSIX ACL that grants read access to uid but not to the owning group. The file's mode still
 // shows as 0640.
 func aclWithReader(uid int) []byte {
@@ -171,6 +146,48 @@ func TestSaveKeepsAccessControlList(t *testing.T) {
 					t.Errorf("after saving, %s has the list %q, want %q", file, got[:n], c.want)
 				}
 			}
+		})
+	}
+}
+
+// When saving through a symlink, the backup must go beside the link, or beside its target if the link's directory is
+// read-only. Root ignores permissions, so the test puts the link on a disk that it can remount read-only.
+func TestBackupThroughLink(t *testing.T) {
+	for name, isReadOnly := range map[string]bool{"writable": false, "read-only": true} {
+		t.Run(name, func(t *testing.T) {
+			targetDir, err := filepath.EvalSymlinks(t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
+				old := fileWith(otherVehicle)
+				writeFiles(t, targetDir, map[string]string{"lot": old})
+				if err := os.Symlink(filepath.Join(targetDir, "lot"), filepath.Join(d.Dir, "link")); err != nil {
+					t.Fatal(err)
+				}
+				wantName := "link.bak"
+				wantPath := filepath.Join(d.Dir, wantName)
+				if isReadOnly {
+					testkit.Needs(t, "the right to remount a disk", unix.Mount("", d.Dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+					wantName = filepath.Join(targetDir, "lot.bak")
+					wantPath = wantName
+				}
+
+				note, err := saveSmallLot(t, d.Dir, "link")
+
+				if err != nil {
+					t.Fatalf("saving through the link: got %v, want success", err)
+				}
+				if want := "note: kept the old file as " + wantName + " because it " + editedReason + "\n"; note != want {
+					t.Errorf("saving through the link: got the note %q, want %q", note, want)
+				}
+				if got, err := os.ReadFile(wantPath); string(got) != old {
+					t.Errorf("reading the backup: got %q, %v; want %q", got, err, old)
+				}
+				if got := readFiles(t, targetDir)["lot"]; got == old {
+					t.Errorf("reading the link's target: got the old lot %q, want the new one", got)
+				}
+			})
 		})
 	}
 }

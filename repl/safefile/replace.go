@@ -1,4 +1,12 @@
-package repl
+// Package safefile writes the files that users keep, such as saved lots, stories and recordings. A crash or a full disk leaves
+// either the old file or the new one, never a part of either.
+//
+// [Replace] writes a temporary file beside the target, fsyncs it, renames it over the target and fsyncs the directory. A bare
+// rename would replace a symbolic link, ignore a read-only mode and reset the owner and permissions, so Replace handles each of
+// these itself. Call [Check] first if the user chose the name and could have mistyped it.
+//
+// Start with replace.go. backup.go adds the variants that keep the old file as FILE.bak.
+package safefile
 
 import (
 	"bufio"
@@ -17,9 +25,9 @@ import (
 	"parking/repl/spelling"
 )
 
-// CheckReplaceable guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular
+// Check guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular
 // file that is writable, and empty or recognized by isOwn. kind describes the expected content in errors, as in "a saved lot".
-func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
+func Check(path, kind string, isOwn func(io.Reader) bool) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -59,11 +67,11 @@ func checkWritable(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// ReplaceFile atomically and durably creates or replaces a file, following symbolic links. permissions applies only to a
+// Replace atomically and durably creates or replaces a file, following symbolic links. permissions applies only to a
 // new file; an existing one keeps its owner, group and mode as far as the user's rights allow. Errors omit the path; see
-// [FileCause].
-func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
-	return streamToFile(path, permissions, writeBytes(content), func() error { return nil })
+// [Cause].
+func Replace(path string, content []byte, permissions fs.FileMode) error {
+	return stream(path, permissions, writeBytes(content), func() error { return nil })
 }
 
 func writeBytes(content []byte) func(io.Writer) error {
@@ -73,9 +81,9 @@ func writeBytes(content []byte) func(io.Writer) error {
 	}
 }
 
-// streamToFile is the streaming form of [ReplaceFile]. Errors from w are sticky and checked here, so write may ignore them.
+// stream is the streaming form of [Replace]. Errors from w are sticky and checked here, so write may ignore them.
 // beforeRename is called once the new content is on disk.
-func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error, beforeRename func() error) error {
+func stream(path string, permissions fs.FileMode, write func(w io.Writer) error, beforeRename func() error) error {
 	f, target, err := createReplacement(path, permissions)
 	if err != nil {
 		return explainReplaceError(target, err)
@@ -83,7 +91,7 @@ func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) 
 	defer func() { _ = f.Cleanup() }()
 	w := bufio.NewWriterSize(f, 64<<10)
 	if err := cmp.Or(write(w), w.Flush(), f.Sync()); err != nil {
-		return FileCause(err)
+		return Cause(err)
 	}
 	if err := beforeRename(); err != nil {
 		return err
@@ -190,5 +198,14 @@ func explainReplaceError(target string, err error) error {
 	if isMountPoint(target, err) {
 		return errors.New("it is mounted on its own, so it can't be replaced; mount its directory instead")
 	}
-	return FileCause(err)
+	return Cause(err)
+}
+
+// Cause returns the errno inside err, or err if there is none. This strips the path, which may be a temporary file's,
+// so that the caller can report the name the user typed.
+func Cause(err error) error {
+	if cause, ok := errors.AsType[syscall.Errno](err); ok {
+		return cause
+	}
+	return err
 }
