@@ -42,17 +42,17 @@ func writtenSize(count, limit int) (size int, err error) {
 }
 
 func TestMillionLongestVehiclesFit(t *testing.T) {
-	one, _ := writtenSize(1, MaxSavedLotSize)
-	two, err := writtenSize(2, MaxSavedLotSize)
-	if line := two - one; err != nil || line != 181 || one+1_000_000*line > MaxSavedLotSize {
-		t.Errorf("a vehicle takes %d bytes, and a file at most %d: %v", line, MaxSavedLotSize, err)
+	one, _ := writtenSize(1, lotfile.MaxSize)
+	two, err := writtenSize(2, lotfile.MaxSize)
+	if line := two - one; err != nil || line != 181 || one+1_000_000*line > lotfile.MaxSize {
+		t.Errorf("a vehicle takes %d bytes, and a file at most %d: %v", line, lotfile.MaxSize, err)
 	}
 }
 
 // Saving must fail if the file is even one byte over the size limit, since "load" would reject it. It must also stop
 // writing soon after passing the limit.
 func TestSaveStopsAtLimit(t *testing.T) {
-	limit, _ := writtenSize(10, MaxSavedLotSize)
+	limit, _ := writtenSize(10, lotfile.MaxSize)
 	if _, err := writtenSize(10, limit); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}
@@ -69,7 +69,7 @@ func TestLoadRefusesLargeFile(t *testing.T) {
 	if err := os.WriteFile(file, []byte(exampleLot), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(file, MaxSavedLotSize+1); err != nil { // sparse, so it takes no disk space
+	if err := os.Truncate(file, lotfile.MaxSize+1); err != nil { // sparse, so it takes no disk space
 		t.Fatal(err)
 	}
 	want := fmt.Sprintf("%q is too large: a saved lot has at most 256 MiB; nothing was loaded", file)
@@ -148,7 +148,7 @@ func TestLargeLotComesBack(t *testing.T) {
 	slices.SortFunc(vehicles, func(a, b lot.Vehicle) int { return strings.Compare(string(a.Plate), string(b.Plate)) })
 	file := filepath.Join(t.TempDir(), "lot.json")
 	var content bytes.Buffer
-	err := largestHead.Write(&content, slices.Values(vehicles), MaxSavedLotSize)
+	err := largestHead.Write(&content, slices.Values(vehicles), lotfile.MaxSize)
 	if err := errors.Join(err, os.WriteFile(file, content.Bytes(), 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"parking/lot"
 	"parking/repl"
 	"parking/repl/settings"
+	"parking/repl/spelling"
 )
 
 // noArgs is like [cobra.NoArgs], but its error points to the likely cause, such as curly quotes or a misspelt sub-command.
@@ -22,7 +23,7 @@ func noArgs(c *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
 		return nil
-	case repl.HasTypographicQuotes(strings.Join(args, "")):
+	case spelling.HasQuotes(strings.Join(args, "")):
 		return settings.Usagef("unexpected argument %.40q: the shell doesn't recognise curly quotes; use straight ones", args[0])
 	case strings.HasPrefix(args[0], "–"), strings.HasPrefix(args[0], "—"):
 		return settings.Usagef("%.40q starts with a typographic dash; flags start with two hyphens (--)", args[0])
@@ -37,7 +38,7 @@ func noArgs(c *cobra.Command, args []string) error {
 	if !c.HasParent() && lot.ValidName(args[0]) {
 		hint = fmt.Sprintf(`did you mean "parking --sname %s"?`, args[0])
 	}
-	return settings.Usagef("unknown sub-command %.40q; %s", args[0], repl.DidYouMean(args[0], names, hint))
+	return settings.Usagef("unknown sub-command %.40q; %s", args[0], spelling.DidYouMean(args[0], names, hint))
 }
 
 // flagError turns a pflag error into a usage error, adding the expected type or a similar flag where it can.
@@ -55,7 +56,7 @@ func flagError(c *cobra.Command, err error) error {
 		for _, n := range settings.SettingNames(c.Flags()) {
 			flags = append(flags, "--"+n)
 		}
-		return settings.Usagef("%w; %s", err, repl.DidYouMean("--"+name, flags, helpHint))
+		return settings.Usagef("%w; %s", err, spelling.DidYouMean("--"+name, flags, helpHint))
 	}
 	return settings.Usagef("%w", err)
 }

@@ -19,6 +19,7 @@ import (
 	"parking/repl"
 	"parking/repl/attach/wire"
 	"parking/repl/attach/wire/wireconnect"
+	"parking/repl/lotfile"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 
 // maxRequest leaves room for "load", which sends a whole file gzipped and base64-encoded. An incompressible file grows
 // by a third.
-const maxRequest = repl.MaxSavedLotSize * 3 / 2
+const maxRequest = lotfile.MaxSize * 3 / 2
 
 // A Server serves a node's session to attached terminals. See host.Node.Start for how it is wired up.
 type Server struct {

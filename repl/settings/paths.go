@@ -40,7 +40,7 @@ func (e Env) RuntimeDir() (dir, source string, err error) {
 	switch {
 	case given != "":
 		return dir, "env " + own, err
-	case dir == filepath.Join(e.Get(xdg), "parking"): // discover skips the XDG directory if it is unusable
+	case dir == filepath.Join(e.Get(xdg), "parking"): // rundir skips the XDG directory if it is unusable
 		return dir, "env " + xdg, err
 	}
 	return dir, "default", err

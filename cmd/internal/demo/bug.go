@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"parking/repl"
+	"parking/repl/spelling"
 )
 
 // mutantsDir holds the patches that plant bugs. It is relative to a clone's root.
@@ -102,7 +102,7 @@ func findPatch(root, bug string) (path string, err error) {
 	dir := filepath.Join(root, mutantsDir)
 	names := listBugs(root)
 	if !slices.Contains(names, bug) {
-		advice := repl.DidYouMean(bug, names, "use the name of a patch in "+dir+", without .patch")
+		advice := spelling.DidYouMean(bug, names, "use the name of a patch in "+dir+", without .patch")
 		return "", fmt.Errorf("unknown bug %q; %s", bug, advice)
 	}
 	return filepath.Join(dir, bug+".patch"), nil

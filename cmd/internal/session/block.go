@@ -13,6 +13,7 @@ import (
 	"github.com/yuin/goldmark/v2/text"
 
 	"parking/repl"
+	"parking/repl/spelling"
 )
 
 const (
@@ -130,7 +131,7 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 	switch {
 	case !isClosed:
 		return b, errors.New("unclosed comment; add --> after its last line")
-	case strings.TrimFunc(after, repl.IsBlank) != "":
+	case strings.TrimFunc(after, spelling.IsBlank) != "":
 		b.first += last
 		return b, errors.New("the text after the closing --> would be skipped; move it to its own line")
 	case stray != nil:
@@ -138,10 +139,10 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 		return b, fmt.Errorf("this --> closes the comment, so everything up to the --> on line %d would be skipped; remove one of them",
 			lineAt(source, end+stray[0]))
 	}
-	b.lines[last] = strings.TrimRightFunc(content, repl.IsBlank)
+	b.lines[last] = strings.TrimRightFunc(content, spelling.IsBlank)
 	head := openerPattern.FindStringIndex(b.lines[0])
 	afterOpener := strings.TrimPrefix(b.lines[0][head[1]:], ":")
-	b.lines[0] = strings.TrimLeftFunc(afterOpener, repl.IsBlank)
+	b.lines[0] = strings.TrimLeftFunc(afterOpener, spelling.IsBlank)
 	if b.lines[last] == "" {
 		b.lines = b.lines[:last]
 	}

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"parking/repl"
+	"parking/repl/spelling"
 )
 
 // An opener is text that looks like the start of a session block. Markdown may disagree, for example in the middle of
@@ -35,7 +35,7 @@ func findOpeners(source []byte) (all []opener) {
 		delim := string(source[m[2]:m[3]])
 		word := string(source[m[4]:m[5]])
 		body := source[m[1]:]
-		if repl.DidYouMean(word, []string{sessionFence}, "") == "" {
+		if spelling.DidYouMean(word, []string{sessionFence}, "") == "" {
 			continue
 		}
 		if end := blockEnd.FindIndex(body); end != nil {

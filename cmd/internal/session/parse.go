@@ -14,6 +14,7 @@ import (
 
 	"parking/node"
 	"parking/repl"
+	"parking/repl/spelling"
 )
 
 const (
@@ -75,7 +76,7 @@ func newParser(file, source string) *parser {
 // parseLines parses text, numbering its lines from n. It stops at the first bad line with a [*repl.LineError].
 func (p *parser) parseLines(n int, text []byte) error {
 	for line := range bytes.Lines(text) {
-		if err := p.parseLine(n, strings.TrimRightFunc(string(line), repl.IsBlank)); err != nil {
+		if err := p.parseLine(n, strings.TrimRightFunc(string(line), spelling.IsBlank)); err != nil {
 			return &repl.LineError{Source: p.script.File, Line: n, Err: err}
 		}
 		n++
@@ -86,15 +87,15 @@ func (p *parser) parseLines(n int, text []byte) error {
 func (p *parser) parseLine(n int, text string) error {
 	if i := strings.IndexFunc(text, isControl); i >= 0 {
 		r, size := utf8.DecodeRuneInString(text[i:])
-		return cmp.Or(repl.CheckText([]byte(text[i:i+size])),
+		return cmp.Or(spelling.CheckText([]byte(text[i:i+size])),
 			fmt.Errorf("this line contains a control character (%U); a session must be plain text", r))
 	}
-	if err := repl.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
+	if err := spelling.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
 		return err
 	}
 	text = strings.TrimLeftFunc(text, isInvisible) // such as a BOM left by concatenating files
-	words := splitWords(repl.VisibleText(text))
-	content := strings.TrimLeftFunc(text, repl.IsBlank)
+	words := splitWords(spelling.VisibleText(text))
+	content := strings.TrimLeftFunc(text, spelling.IsBlank)
 	switch {
 	case text == "":
 		p.addLine(line{number: n})

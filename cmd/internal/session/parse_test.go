@@ -14,6 +14,7 @@ import (
 	encoding "golang.org/x/text/encoding/unicode"
 
 	"parking/repl"
+	"parking/repl/spelling"
 )
 
 func TestParse(t *testing.T) {
@@ -288,7 +289,7 @@ func FuzzParse(f *testing.F) {
 // countLines returns how many lines an editor would show. Carriage returns count only in a file without line feeds.
 func countLines(t *testing.T, file string) int {
 	t.Helper()
-	text, err := io.ReadAll(repl.DecodeText(strings.NewReader(file)))
+	text, err := io.ReadAll(spelling.DecodeText(strings.NewReader(file)))
 	if err != nil {
 		t.Fatal(err)
 	}

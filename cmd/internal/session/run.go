@@ -13,7 +13,7 @@ import (
 	"parking/repl"
 )
 
-// Options configures playback, regardless of where the nodes run. See show.Demo.openScreen for typical wiring.
+// Options configures playback, regardless of where the nodes run. See demo.Demo.openScreen for typical wiring.
 type Options struct {
 	// Show is called for each scene. It may block to pace the session: a command doesn't run until Show has returned.
 	// An error aborts the run.

@@ -20,7 +20,7 @@ import (
 const ReadingTime = 40 * time.Millisecond
 
 // A Screen renders a session as a terminal transcript, as if someone were typing the commands. It is safe for concurrent
-// use, and node events never interrupt a line or an answer. See show.Demo.openScreen for how it is wired up.
+// use, and node events never interrupt a line or an answer. See demo.Demo.openScreen for how it is wired up.
 type Screen struct {
 	Out    io.Writer
 	Color  bool                        // send colour escapes to Out

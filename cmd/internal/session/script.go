@@ -13,6 +13,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/repl"
+	"parking/repl/spelling"
 )
 
 // A Script is a parsed session. It can be played any number of times.
@@ -81,7 +82,7 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	verb, names := words[0], words[1:]
 	var flags []string
 	for i, w := range names {
-		names[i] = longDash.ReplaceAllString(repl.Unquote(w), "$1--$2")
+		names[i] = longDash.ReplaceAllString(spelling.Unquote(w), "$1--$2")
 	}
 	if i := slices.IndexFunc(names, func(w string) bool { return strings.HasPrefix(w, "-") }); i >= 0 {
 		names, flags = names[:i], names[i:]
@@ -118,7 +119,7 @@ func (p *parser) unknownStepError(words []string) error {
 	case repl.Parse(word).Command != nil && !strings.EqualFold(word, "restart"):
 		return fmt.Errorf(`%q is a command, so it needs a node's prompt; put "NAME>" before it`, word)
 	}
-	return fmt.Errorf("unknown step %.40q; %s", word, repl.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
+	return fmt.Errorf("unknown step %.40q; %s", word, spelling.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
 		`expected "NAME> COMMAND", "! NAME> COMMAND", "start NAME...", "restart NAME", "kill NAME", "stop NAME" or "# TEXT"`))
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 // A Presentation shows each step with its explanation before the step runs. Either a viewer of the page or the user at
-// the terminal can advance it. See show.Demo.openScreen for how it is wired up.
+// the terminal can advance it. See demo.Demo.openScreen for how it is wired up.
 type Presentation struct {
 	Hub      *watch.Hub                                 // publishes the slides
 	Terminal func(context.Context, session.Scene) error // Show forwards each scene to it; may block for input
