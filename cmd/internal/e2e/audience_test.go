@@ -20,7 +20,7 @@ import (
 
 // A pageDemo is a demo run with --ui, plus an HTTP client that stands in for the browser.
 type pageDemo struct {
-	*demo
+	*demoProcess
 	address string
 	browser http.Client
 	notes   *bufio.Scanner   // reads stderr
@@ -37,7 +37,7 @@ func startPageDemo(t *testing.T, args ...string) *pageDemo {
 
 func startPageDemoWith(t *testing.T, stdin io.Reader, args ...string) *pageDemo {
 	t.Helper()
-	d := &pageDemo{demo: newDemo(t, append(args, "--ui")...)}
+	d := &pageDemo{demoProcess: newDemo(t, append(args, "--ui")...)}
 	d.Stdin = stdin
 	d.start(t)
 	return d
@@ -268,7 +268,7 @@ func (d *pageDemo) wantLastPicture(t *testing.T) {
 // than carry on into the second.
 func TestComparisonOnPage(t *testing.T) {
 	t.Parallel()
-	d := &pageDemo{demo: newDemo(t, sessionFile(t, "start larry gary harry\nlarry> track_entry A 1\n"), "--ui")}
+	d := &pageDemo{demoProcess: newDemo(t, sessionFile(t, "start larry gary harry\nlarry> track_entry A 1\n"), "--ui")}
 	d.Args[1] = "compare"
 	d.start(t)
 	for _, ledger := range []string{"crdt", "raft"} {

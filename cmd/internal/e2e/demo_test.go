@@ -54,9 +54,9 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
-// A demo is a "parking demo" process with its own temporary directory. A typical test calls startDemo, then readUntil
+// A demoProcess runs "parking demo" with its own temporary directory. A typical test calls startDemo, then readUntil
 // if it needs to act partway through, and finally awaitExit.
-type demo struct {
+type demoProcess struct {
 	*exec.Cmd
 	tempDir string
 	stdout  io.Closer
@@ -64,7 +64,7 @@ type demo struct {
 	stderr  strings.Builder
 }
 
-func startDemo(t *testing.T, args ...string) *demo {
+func startDemo(t *testing.T, args ...string) *demoProcess {
 	t.Helper()
 	d := newDemo(t, args...)
 	d.run(t)
@@ -72,17 +72,17 @@ func startDemo(t *testing.T, args ...string) *demo {
 }
 
 // newDemo is like startDemo, but lets the caller adjust the command before calling run.
-func newDemo(t *testing.T, args ...string) *demo {
+func newDemo(t *testing.T, args ...string) *demoProcess {
 	t.Helper()
 	temp := testkit.ShortDir(t)
-	d := &demo{Cmd: exec.Command(parking, append([]string{"demo"}, args...)...), tempDir: temp}
+	d := &demoProcess{Cmd: exec.Command(parking, append([]string{"demo"}, args...)...), tempDir: temp}
 	d.Env = testkit.Env(t, "TMPDIR="+temp)
 	d.Stderr = &d.stderr
 	return d
 }
 
 // run starts the process without waiting for it. It is killed when the test ends.
-func (d *demo) run(t *testing.T) {
+func (d *demoProcess) run(t *testing.T) {
 	t.Helper()
 	stdout, err := d.StdoutPipe()
 	if err != nil {
@@ -97,7 +97,7 @@ func (d *demo) run(t *testing.T) {
 
 // readUntil returns the transcript up to and including the next line with the given suffix, and fails the test if there
 // is none. An empty suffix reads to EOF. A demo that prints nothing for testkit.Patience is killed.
-func (d *demo) readUntil(t *testing.T, end string) string {
+func (d *demoProcess) readUntil(t *testing.T, end string) string {
 	t.Helper()
 	silent := time.AfterFunc(testkit.Patience, func() { _ = d.Process.Kill() })
 	defer silent.Stop()
@@ -117,7 +117,7 @@ func (d *demo) readUntil(t *testing.T, end string) string {
 
 // awaitExit waits for the demo to exit and returns the rest of the transcript. It checks the exit code, that no
 // temporary files remain, and that every process whose PID is in the returned text has exited.
-func (d *demo) awaitExit(t *testing.T, code int) (transcript string) {
+func (d *demoProcess) awaitExit(t *testing.T, code int) (transcript string) {
 	t.Helper()
 	transcript = d.readUntil(t, "")
 	_ = d.Wait()

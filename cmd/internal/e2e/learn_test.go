@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	player "parking/cmd/internal/demo"
+	"parking/cmd/internal/demo"
 	"parking/cmd/internal/exercise"
 	"parking/cmd/internal/session"
 	"parking/node/testkit"
@@ -119,7 +119,7 @@ func judgeConfig(t *testing.T) session.Config {
 func judgeAnswers(t *testing.T, lesson int) {
 	task, buggyExe := exercise.Of(lesson), ""
 	if task.Bug != "" {
-		exe, remove, err := player.BuildWithBug(t.Context(), task.Bug)
+		exe, remove, err := demo.BuildWithBug(t.Context(), task.Bug)
 		if err != nil {
 			t.Fatal(err)
 		}

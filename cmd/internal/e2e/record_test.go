@@ -126,8 +126,12 @@ func TestCastOfFailedSession(t *testing.T) {
 func TestInterruptedRunKeepsOldRecording(t *testing.T) {
 	t.Parallel()
 	short := sessionFile(t, "start larry\nlarry> spaces\n")
-	signalAfter := func(line string, s os.Signal) func(*testing.T, *demo) {
-		return func(t *testing.T, d *demo) {
+	closePipe := func(t *testing.T, d *demoProcess) {
+		d.readUntil(t, "100 free")
+		d.stdout.Close()
+	}
+	signalAfter := func(line string, s os.Signal) func(*testing.T, *demoProcess) {
+		return func(t *testing.T, d *demoProcess) {
 			d.readUntil(t, line)
 			if err := d.Process.Signal(s); err != nil {
 				t.Fatal(err)
@@ -140,12 +144,12 @@ func TestInterruptedRunKeepsOldRecording(t *testing.T) {
 		old := readRepoFile(t, good)
 		for name, c := range map[string]struct {
 			args      []string
-			interrupt func(*testing.T, *demo)
+			interrupt func(*testing.T, *demoProcess)
 		}{
 			"Ctrl-C":       {[]string{sessionFile(t, waitingSession)}, signalAfter("25s", os.Interrupt)},
 			"TERM":         {[]string{short, sessionFile(t, waitingSession)}, signalAfter("100 free", syscall.SIGTERM)},
-			"closed pipe":  {slices.Repeat([]string{short}, 100), func(t *testing.T, d *demo) { d.readUntil(t, "100 free"); d.stdout.Close() }},
-			"end of input": {[]string{short, "--step"}, func(*testing.T, *demo) {}},
+			"closed pipe":  {slices.Repeat([]string{short}, 100), closePipe},
+			"end of input": {[]string{short, "--step"}, func(*testing.T, *demoProcess) {}},
 		} {
 			t.Run(name+ext, func(t *testing.T) {
 				t.Parallel()

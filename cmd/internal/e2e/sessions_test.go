@@ -86,7 +86,7 @@ func wantPass(t *testing.T, path string, flags ...string) {
 }
 
 // wantPass waits for d to exit, and checks that the session at path passed with nothing unexpected on stderr.
-func (d *demo) wantPass(t *testing.T, path string) {
+func (d *demoProcess) wantPass(t *testing.T, path string) {
 	t.Helper()
 	got := d.awaitExit(t, 0)
 	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
@@ -132,7 +132,7 @@ func TestSessions(t *testing.T) {
 			}
 			return
 		}
-		var playing []*demo
+		var playing []*demoProcess
 		for _, ledger := range ledgers {
 			playing = append(playing, startDemo(t, "--ledger", ledger, path))
 		}

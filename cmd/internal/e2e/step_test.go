@@ -17,7 +17,7 @@ import (
 	"github.com/creack/pty"
 	"golang.org/x/term"
 
-	player "parking/cmd/internal/demo"
+	"parking/cmd/internal/demo"
 	"parking/node/testkit"
 	"parking/scripts"
 )
@@ -26,7 +26,7 @@ import (
 // also end by suggesting what to do next.
 func TestReaderSkipsPause(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), player.FirstSession+scripts.Ext)
+	path := filepath.Join(t.TempDir(), demo.FirstSession+scripts.Ext)
 	// The pause grows with the text, so await will time out unless Enter skips it.
 	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -171,7 +171,7 @@ func awaitState(t *testing.T, tty *os.File, want *term.State) {
 
 // startInTerminal starts a demo on its own pty. The returned await function consumes output up to and including text,
 // and fails the test if that takes more than 30 seconds.
-func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer, await func(text string)) {
+func startInTerminal(t *testing.T, args ...string) (d *demoProcess, keyboard io.Writer, await func(text string)) {
 	t.Helper()
 	d = newDemo(t, args...)
 	d.Stderr = nil
