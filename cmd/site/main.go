@@ -24,6 +24,7 @@
 //   - worker.js and run.js run the program in a web worker at the chosen speed.
 //   - tab.js and cluster.js connect the live page's scripts to the worker.
 //   - start.js, visit.js and link.js pick the initial run, and save runs in the browser history or a link.
+//   - scenario.js, progress.js and started.js hold what start.js shares with the scripts that it loads.
 //   - advice.js suggests what to try next, and difference.js sums up how two runs differ.
 //   - rounds/ selects the network messages to draw for each subject, such as elections or gossip.
 //   - rpc.js describes Raft messages in the paper's terms.

@@ -1,5 +1,6 @@
 // The cluster in the worker, as the live page sees it. This class takes the place of page/server.js.
-import { early, first, showProgress, worker } from './start.js';
+import { showProgress } from './progress.js';
+import { early, first, worker } from './started.js';
 
 export class Cluster {
   isLive = true;

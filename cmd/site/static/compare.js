@@ -1,5 +1,5 @@
 // Repeats the run with both ledgers. Each of the two pictures is this page again, in a frame, with a worker of its own.
-import { underLedger } from './start.js';
+import { underLedger } from './scenario.js';
 import { describeDifference } from './difference.js';
 import { $, make, setText } from './page/dom.js';
 

@@ -1,6 +1,7 @@
 // Where a lesson leads: to its exercise, to a task of write.html, to the next lesson, or back to the place at which the
 // learner has broken it.
-import { first, lesson, newScenario } from './start.js';
+import { lesson, newScenario } from './scenario.js';
+import { first } from './started.js';
 import { Draft } from './draft.js';
 import { $, setText } from './page/dom.js';
 

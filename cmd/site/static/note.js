@@ -1,5 +1,6 @@
 // The note about a run that the visitor has not begun here: who has made it, and why it may differ from its link.
-import { first, lesson } from './start.js';
+import { lesson } from './scenario.js';
+import { first } from './started.js';
 import { $, setText } from './page/dom.js';
 
 const WATCHING = 'You are watching a shared run. Take over whenever you like.';

@@ -1,30 +1,7 @@
 // Starts the worker, and then loads the other scripts of the page.
 import { adapt, decode } from './link.js';
-
-export const lesson = Number(document.querySelector('#loading').dataset.lesson);
-const LOADING = 'Loading the page';
-const SETUP = lesson ? { lesson } : { spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
-/** Returns a setup under a ledger. Raft needs disks to outlive a majority of its nodes; the setups of earlier versions have none. */
-export const underLedger = (setup, ledger) => ({ ...setup, ledger, hasDisks: ledger === 'raft' });
-export const newScenario = ({ ledger, ...more } = {}) => ({
-  seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: ledger ? underLedger(SETUP, ledger) : { ...SETUP, ...more }, inputs: [],
-});
-
-let announced; // the text in the box, which is a live region
-
-/** Shows what the worker does, or why it has failed. The box covers the page until the worker reports events. */
-export function showProgress({ task, share, failure, isDownloading }) {
-  if (document.body.classList.contains('failed')) return;
-  const box = document.querySelector('#loading'), bar = box.querySelector('progress');
-  box.classList.toggle('fetching', task === LOADING || !!isDownloading);
-  box.hidden = !task && !failure;
-  bar.hidden = !!failure;
-  if (box.hidden) return;
-  const text = failure ?? task + '…';
-  if (text !== announced) box.querySelector('p').textContent = announced = text;
-  if (share === undefined) bar.removeAttribute('value');
-  else bar.value = share;
-}
+import { LOADING, showProgress } from './progress.js';
+import { lesson, newScenario } from './scenario.js';
 
 /** The site's own links repeat ?ledger=raft in the fragment, because some hosts drop the query when they redirect. */
 function restoreQuery() {
@@ -76,5 +53,4 @@ async function start() {
   return { worker, early, first };
 }
 
-// If the site is updated while the page loads, newer scripts import this module under a new address, and it runs again.
-export const { worker, early, first } = await (globalThis.parkingStart ??= start());
+await (globalThis.parkingStart = start()); // see started.js

@@ -1,5 +1,6 @@
 // The live page for a cluster in this browser tab. It adds what only such a cluster allows: control of time, and links.
-import { first, lesson, newScenario } from './start.js';
+import { lesson, newScenario } from './scenario.js';
+import { first } from './started.js';
 import { listMoments } from './back.js';
 import { START } from './clock.js';
 import { Cluster } from './cluster.js';
