@@ -16,9 +16,6 @@ import (
 	"parking/repl/spelling"
 )
 
-// MaxSavedLotSize is the file size limit for "save" and "load", in bytes.
-const MaxSavedLotSize = lotfile.MaxSize
-
 // inlineFilePrefix marks an argument of "load" as the file's contents, gzipped and base64-encoded, rather than its name.
 // The terminal sends the contents because the node may not have access to the file. The two may run different versions,
 // so the prefix must never change.

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNameTaken is wrapped by errors that report that another live process holds the name.
-var ErrNameTaken = errors.New("discover: name taken")
+var ErrNameTaken = errors.New("rundir: name taken")
 
 // A Reservation holds a node's name in a runtime directory until [Reservation.Release] is called or the process exits.
 // It is safe for concurrent use.

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrRuntimeDir is wrapped by errors that mean the runtime directory is unusable. Their text tells the user what to do.
-var ErrRuntimeDir = errors.New("discover: unusable runtime directory")
+var ErrRuntimeDir = errors.New("rundir: unusable runtime directory")
 
 // RuntimeDir returns the absolute path of the directory where this host's nodes register. It uses the first that applies:
 //   - override, if it is not empty.
