@@ -25,7 +25,17 @@ type contents struct {
 	IsRoutine bool     `json:"routine,omitempty"` // background traffic, or nothing new to the receiver
 	Dots      []string `json:"dots,omitempty"`    // IDs of the changes it carries
 	Parts     []part   `json:"parts,omitempty"`
+	Gist      gist     `json:"gist,omitempty"`
 }
+
+// A gist marks the messages that the site's story draws, because they may be about a car.
+type gist string
+
+const (
+	bringsCars gist = "cars"
+	proposes   gist = "proposal"
+	confirms   gist = "confirmation"
+)
 
 // A part is a SWIM message, a Raft message, or an RPC request or response. One packet or write can carry several, and
 // each lesson's diagram picks the ones it needs.
@@ -135,7 +145,7 @@ func describeChanges(changes []crdt.Mutation) (c contents) {
 		dots = append(dots, watch.DotID(lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq}))
 		switch m.Kind {
 		case crdt.Entry:
-			c = c.merge(contents{What: "the entry of " + string(m.Plate)})
+			c = c.merge(contents{What: "the entry of " + string(m.Plate), Gist: bringsCars})
 		case crdt.Exit:
 			c = c.merge(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // an exit may name only its entry
 		default:

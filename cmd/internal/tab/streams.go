@@ -151,7 +151,7 @@ func cutFrame(buffer *[]byte, offset, size, header int) (frame []byte) {
 var rpcMessages = map[string]struct{ request, response contents }{
 	"Hello":  {contents{What: "a request to join"}, contents{What: "the answer to its request to join"}},
 	"Digest": {contents{What: "a request for its digest", IsRoutine: true}, contents{What: "a digest", IsRoutine: true}},
-	"Pull":   {contents{What: "a request for missing changes"}, contents{What: "the missing changes, if any"}},
+	"Pull":   {contents{What: "a request for missing changes"}, contents{What: "the missing changes, if any", Gist: bringsCars}},
 	"Pass":   {contents{What: "a vehicle for a gate"}, contents{What: "the gate's answer"}},
 	"Take":   {contents{What: "a request to run a gate"}, contents{What: "its claim to the gate"}},
 	"Order":  {contents{What: "an order for a gate"}, contents{What: "the answer to the order"}},
@@ -196,8 +196,8 @@ var raftMessages = map[string]contents{
 	"MsgVote":          {What: "a request for its vote"},
 	"MsgVoteResp":      {What: "a vote"},
 	"MsgProp":          {What: "a proposed log entry"},
-	"MsgApp":           {What: "log entries"},
-	"MsgAppResp":       {What: "a confirmation"},
+	"MsgApp":           {What: "log entries", Gist: proposes},
+	"MsgAppResp":       {What: "a confirmation", Gist: confirms},
 	"MsgReadIndex":     {What: "a request for the commit index"},
 	"MsgReadIndexResp": {What: "the index of the last committed entry"},
 	"MsgHeartbeat":     {What: "a heartbeat", IsRoutine: true},
@@ -231,7 +231,7 @@ func describeRaft(m raft.Summary) contents {
 	case m.Reject:
 		c = contents{What: "a refusal"}
 	case m.Type == "MsgApp" && m.Entries == 0:
-		c = contents{What: "news of what is committed"}
+		c = contents{What: "news of what is committed", Gist: bringsCars}
 	}
 	c.Parts = []part{{
 		Type:       m.Type,

@@ -5,6 +5,8 @@ import { Rounds } from './rounds.js';
 /** @typedef {import('./rounds.js').Part} Part */
 /** @typedef {import('../page/timers.js').Timer} Timer */
 
+const TIMED_OUT = 'timed out';
+
 export class Elections extends Rounds {
   /** @type {Map<string, Part>} by candidate and voter: the latest request for a pre-vote */
   requests = new Map();
@@ -21,7 +23,7 @@ export class Elections extends Rounds {
     const cause = this.causes.get(node);
     if (cause?.part === this.part) event.cause = cause?.text; // for the headline, if the node wins
     const { item } = headlines.all.at(-1) ?? {};
-    if (group.leader && item?.label === 'timed out' && item.node === node) {
+    if (group.leader && item?.label === TIMED_OUT && item.node === node) {
       headlines.add(scale.place(event.at), 4, 'note', { text: [`${node} heard from ${group.leader} and stopped asking.`], isAside: true });
     }
   }
@@ -45,7 +47,7 @@ export class Elections extends Rounds {
     const timer = history.subject.timers.get(node)?.findLast(setting => setting.at < at - 1);
     if (timer?.due && timer.due <= at) {
       const silence = duration(at - timer.at);
-      return mark('timed out', [`${node}'s election timeout expired.`, `It had heard nothing from ${leader} for ${silence}.`]);
+      return mark(TIMED_OUT, [`${node}'s election timeout expired.`, `It had heard nothing from ${leader} for ${silence}.`]);
     }
     if (history.node(leader).now.state === 'dead') {
       const cause = `${node} lost its connection to ${leader}.`;

@@ -3,9 +3,9 @@
 const NAMES = ['larry', 'gary', 'harry'];
 const CABLES = [['larry', 'gary'], ['larry', 'harry'], ['gary', 'harry']];
 
-// The descriptions of messages come from cmd/internal/tab. The picture leaves out all messages that are not about a car.
-const BRINGS_CARS = /^(the entry of|the missing changes|log entries|news of what is committed)/;
-const SIGNS = { 'log entries': 'question', 'a confirmation': 'yes' };
+// The gists of messages come from cmd/internal/tab. The picture leaves out all messages that are not about a car.
+const BRINGS_CARS = ['cars', 'proposal'];
+const SIGNS = { proposal: 'question', confirmation: 'yes' };
 
 const newNode = name => ({
   name,
@@ -135,10 +135,10 @@ export class Scene {
   }
 
   /** Returns the colour of the car that a message is about, and its sign. Returns nothing for other messages. */
-  read({ from, to, what }) {
+  read({ from, to, gist }) {
     const sender = this.nodes[from], receiver = this.nodes[to];
     const news = [...sender.entries.keys()].find(plate => !receiver.entries.has(plate));
-    if (news && BRINGS_CARS.test(what)) return { colour: this.cars.get(news).colour };
-    if (sender.proposed && SIGNS[what]) return { colour: this.cars.get(sender.proposed).colour, sign: SIGNS[what] };
+    if (news && BRINGS_CARS.includes(gist)) return { colour: this.cars.get(news).colour };
+    if (sender.proposed && SIGNS[gist]) return { colour: this.cars.get(sender.proposed).colour, sign: SIGNS[gist] };
   }
 }
