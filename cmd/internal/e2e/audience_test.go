@@ -368,6 +368,7 @@ func TestCommandsAfterSession(t *testing.T) {
 		"advice of raft":     {"start larry --ledger raft\n", "track_entry A 1\n", 1, ", ok\n", "note: to reach this demo from another terminal"},
 		"advice of restart":  {"start larry\n", "restart moe\n", 1, ", ok\n", "note: to reach this demo from another terminal"},
 		"advice as a step":   {"start larry --ledger raft\nlarry> track_entry A 1\n", "", 1, ", failed\n", `write "start gary" above this line`},
+		"advice for no step": {"start larry\nlarry> help start\n", "", 1, ", failed\n", "the command failed\n"},
 		"for the first left": {"start larry gary\nkill larry\n", "status\n", 0, " node          gary\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

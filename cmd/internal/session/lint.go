@@ -56,10 +56,10 @@ var (
 	errSleep  = errors.New(`a session can't sleep; wait for a condition instead, with "NAME> await CONDITION"`)
 )
 
-// adviseOnRefusal translates the advice to start a node from a shell, where it wouldn't find the session's cluster, into
-// a step. It returns "" if the error has no such advice.
+// adviseOnRefusal returns the step to add if a command failed for lack of another node, or else "". The error's own advice is to
+// start that node from a shell, where it wouldn't find the session's cluster.
 func adviseOnRefusal(err error) string {
-	if r, ok := errors.AsType[*lot.Refusal](err); ok && r.NodeToStart != "" {
+	if r, ok := errors.AsType[*lot.Refusal](err); ok && r.Code == lot.Unreachable && r.NodeToStart != "" {
 		return fmt.Sprintf(`; to add a node to a session, write "start %s" above this line`, r.NodeToStart)
 	}
 	return ""
