@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/consensus"
+	"parking/lot/phrase"
 	"parking/node/testkit/fulldisk"
 	"parking/repl/lotfile"
 )
@@ -126,7 +126,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		{"C", map[string]error{"spaces": noMajority, "read --stale": noMajority}, ""},
 		{"", map[string]error{"spaces": noMajority}, ""}, // refused: the stale copy is empty, so the node may never have had the lot
 		{"C", map[string]error{"spaces": noMajority}, "ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; larry has no majority, so other nodes may have later changes\n"},
-		{"C", map[string]error{"spaces": lot.Refuse(lot.Unreachable, consensus.TwoLots+"; gary keeps the older one")},
+		{"C", map[string]error{"spaces": lot.Refuse(lot.Unreachable, phrase.TwoLots+"; gary keeps the older one")},
 			"ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; there are two lots, and the file has only the vehicles of this one\n"},
 		{"", nil, "ok   0 vehicles saved in ~lot\n"},
 		{"D E F", nil, "ok   3 vehicles saved in ~lot\n"},

@@ -62,10 +62,6 @@ func (l *Ledger) explainProblem(err error) string {
 	return l.explainNoMajority(l.loop.Status())
 }
 
-// TwoLots is the prefix of the errors that report a split brain, on a node whose group has been superseded by another.
-// A terminal that saves the lot looks for it, whatever its version, so it must never change.
-const TwoLots = "there are two lots"
-
 // explainTwoLots says how this node can leave its superseded group and join the other one.
 func (l *Ledger) explainTwoLots() string {
 	self := l.Self.Node
@@ -75,11 +71,11 @@ func (l *Ledger) explainTwoLots() string {
 		again += " with another --data"
 	}
 	if l.loop.Status().Self.IsUnchanged {
-		return fmt.Sprintf(TwoLots+", and nobody has changed this one; "+
+		return fmt.Sprintf(phrase.TwoLots+", and nobody has changed this one; "+
 			"if %s does not join that of %s by itself, quit %[1]s, and %[3]s",
 			self, keeper, again)
 	}
-	text := fmt.Sprintf(TwoLots+"; %s keeps the older one; quit %s, and %s to join that lot", keeper, self, again)
+	text := fmt.Sprintf(phrase.TwoLots+"; %s keeps the older one; quit %s, and %s to join that lot", keeper, self, again)
 	if l.Replica.Spaces().Taken > 0 {
 		text += ", but first keep the vehicles of this one by save FILE"
 	}
