@@ -38,7 +38,7 @@ func TestNotes(t *testing.T) {
 		}
 		os.WriteFile(filepath.Join(dir, notesDir, "README"), []byte("of another program"), 0o600)
 	}
-	if err := PostNote(dir, "../../node/"+ofLarry, []byte("a")); err == nil {
+	if err := PostNote(dir, "../"+ofLarry, []byte("a")); err == nil {
 		t.Error("a note outside the directory was accepted")
 	}
 }
