@@ -234,10 +234,8 @@ func (t *guardedTransport) StreamCh() <-chan net.Conn {
 		case <-t.ctx.Done():
 			return t.Transport.StreamCh()
 		case c := <-t.Transport.StreamCh():
-			if !t.table.isEmpty() {
-				c = &vettedConn{Conn: c, isSuspect: func() bool { return t.guard.probeUnaware(t.ctx) }}
-			}
-			t.stream <- c
+			// Wrap it even if there are no faults yet, because one may be injected before the first byte arrives.
+			t.stream <- &vettedConn{Conn: c, isSuspect: func() bool { return !t.table.isEmpty() && t.guard.probeUnaware(t.ctx) }}
 		}
 	}
 	return t.stream
