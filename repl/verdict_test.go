@@ -51,6 +51,7 @@ func TestVerdict(t *testing.T) {
 			" capacity     kept      at most 1 of 2 spaces taken",
 			" gates        one each  each gate always ran on one node",
 			" refusals     none      no vehicle was refused as present, absent or full, and no gate was used",
+			" This covers the current lot, which began at 00:00:00.",
 			"",
 		}, "\n"))
 		gary.mustExec("partition larry | gary harry")
@@ -74,6 +75,7 @@ func TestVerdict(t *testing.T) {
 			" refusals     none   no vehicle was refused as present, absent or full, and no gate was used",
 			" " + allowedFindings["crdt"]["over"],
 			" " + allowedFindings["crdt"]["split"],
+			" This covers the current lot, which began at 00:00:00.",
 			" " + pointer,
 			"",
 		}, "\n"))
@@ -135,6 +137,7 @@ func TestVerdictWithoutHistories(t *testing.T) {
 			" capacity     open  1 of 100 spaces taken now; " + missing,
 			" gates        open  " + missing,
 			" refusals     open  " + missing,
+			" This covers the current lot, which began at or before 00:00:00.",
 			" judged by the histories of no live node; no history from larry",
 			promises["crdt"],
 			"",
@@ -158,7 +161,7 @@ func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 // output must be a single document, even though the command fails.
 func TestAnswersForABrokenPromise(t *testing.T) {
 	at := time.Date(2026, 1, 2, 12, 3, 1, 0, time.UTC)
-	r := verdict.Report{Ledger: "crdt", Outcome: verdict.Broken, Reached: []string{"gary"}, Checks: []verdict.Check{
+	r := verdict.Report{Ledger: "crdt", Outcome: verdict.Broken, Reached: []string{"gary"}, Began: at, Checks: []verdict.Check{
 		{Name: "converged", Word: "yes", Text: "1 of 1"},
 		{Name: "lost", Word: "1", Text: "A\x1b[31m is gone", Findings: []verdict.Finding{
 			{Level: verdict.Broken, Text: "A is gone", Events: []verdict.HistoryEvent{{At: at, Node: "gary", Text: "A came in"}}},
@@ -169,6 +172,7 @@ func TestAnswersForABrokenPromise(t *testing.T) {
 		"broken: crdt broke a promise; see these checks: lost",
 		" converged    yes  1 of 1",
 		" lost         1    " + spelling.Printable("A\x1b[31m is gone"),
+		" This covers the current lot, which began at 2026-01-02 12:03:01.",
 		"   lost, broken: A is gone",
 		"     12:03:01.000  gary  A came in",
 		"",
@@ -176,6 +180,12 @@ func TestAnswersForABrokenPromise(t *testing.T) {
 	doc := encode(t, verdictDocument(r))
 	if !strings.HasPrefix(doc, `{"ok":false,"code":"broken",`) || !strings.Contains(doc, `"text":"1 of 1","findings":[]}`) || strings.Contains(doc, "null") {
 		t.Errorf("as JSON %s", doc)
+	}
+	r.Figures.Lost = 1
+	for _, want := range []string{`"began":"2026-01-02T12:03:01Z"`, `"lost":1`} {
+		if doc := encode(t, verdictDocument(r)); !strings.Contains(doc, want) {
+			t.Errorf("the verdict as JSON is %s, want it to contain %s", doc, want)
+		}
 	}
 	if doc := encode(t, verdictDocument(verdict.Report{})); !strings.Contains(doc, `"checks":[],`) {
 		t.Errorf("without checks: %s", doc)

@@ -70,7 +70,7 @@ type mask struct {
 func newMask(pattern, replacement string) mask {
 	pattern = strings.NewReplacer(
 		"CLOCK_TIME", `(?:\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d(?:\.\d{3}(?:\+\d+)?)?`,
-		"DURATION", `(?:up to |less than )?[\d.e+]+ m?s\b(?: in \d+ periods)?`,
+		"DURATION", `(?:a total of )?(?:up to |less than )?[\d.e+]+ m?s\b(?: in \d+ periods)?`,
 		"DIGEST", `[0-9a-f]{4} [0-9a-f]{4}`,
 	).Replace(pattern)
 	return mask{pattern: regexp.MustCompile(pattern), replacement: replacement}
@@ -121,7 +121,7 @@ var masks = []mask{
 	newMask(`^( gates +split +)gates? [-\d, and]+ (ran on [^;]*? nodes for) DURATION.*`, "$1... $2 ..."),
 	newMask(`^( gates +)(?:gap|one each) .*`, "$1...").onlyIf(gatesMoved),
 	newMask(`^( gates +)gap .*`, "$1..."),
-	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|beginning during|during)( [^,]*).*)?`, "$1 ...$2"),
+	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|(?:beginning )?(?:during|while))( [^,]*).*)?`, "$1 ...$2"),
 	newMask(`(have different states: digest) .*`, "$1 ..."), // even the order of the nodes depends on the digests
 	newMask(`^(?:   gates, \w+: |     CLOCK_TIME  | "verdict --details" shows the events behind).*`, ""),
 

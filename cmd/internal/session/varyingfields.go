@@ -10,7 +10,7 @@ import (
 
 // varyingFields lists the JSON keys whose values are always nondeterministic, at any depth.
 var varyingFields = strings.Fields(`
-	at clock since age_seconds uptime_seconds no_owner_seconds two_owners_seconds p50_ms p99_ms
+	at began clock since age_seconds uptime_seconds no_owner_seconds two_owners_seconds p50_ms p99_ms
 	addr pid incarnation digest digest_there version seq queue_depth
 	leader term commit voters learners problem warning awaits
 	hops messages gates_here gates_there session`)

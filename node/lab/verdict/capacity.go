@@ -31,7 +31,7 @@ func (s *session) checkCapacity() Check {
 	present := make([]int32, len(s.groups)) // live entries per plate
 	taken, total := 0, 0
 	isOver := false
-	var peak lot.Spaces // highest occupancy; the latest wins a tie
+	var peak lot.Spaces // highest occupancy, with the fewest spaces that the lot had at such a time
 	var all []excess
 	var spaces []*changeRecord // live writes to the "spaces" setting
 	var causes []*changeRecord // changes at this instant that added a vehicle or set the spaces
@@ -59,7 +59,8 @@ func (s *session) checkCapacity() Check {
 		if i+1 < len(steps) && steps[i+1].at == step.at {
 			continue
 		}
-		if taken >= peak.Taken {
+		isTighter := peak.Total == 0 || total > 0 && total < peak.Total
+		if taken > peak.Taken || taken == peak.Taken && isTighter {
 			peak = lot.Spaces{Taken: taken, Total: total}
 		}
 		at := time.UnixMicro(step.at)
@@ -85,14 +86,11 @@ func (s *session) checkCapacity() Check {
 		}
 		causes = causes[:0]
 	}
-	if total < peak.Taken { // the lot has shrunk since the peak
-		total = peak.Total
-	}
 	switch {
 	case len(all) > 0:
 		s.reportExcess(&c, all)
-	case total > 0:
-		c.Text = fmt.Sprintf("at most %d of %s taken", peak.Taken, pluralize(total, "space"))
+	case peak.Total > 0:
+		c.Text = fmt.Sprintf("at most %d of %s taken", peak.Taken, pluralize(peak.Total, "space"))
 	default:
 		c.Text = s.ifComplete("at most " + pluralize(peak.Taken, "vehicle"))
 	}

@@ -13,20 +13,8 @@ import (
 // and every replica must contain what its version vector implies.
 func (s *session) checkLost() Check {
 	c := Check{Name: "lost", Word: wordNone}
-	acknowledged, unchecked := 0, 0
-	for p, r := range s.answers() {
-		isWrite := r.First != 0 || r.Plate != ""
-		if r.Code != "" || !isWrite {
-			continue
-		}
-		acknowledged++
-		if seq := s.firstUnseen(r); seq > 0 || r.First == 0 {
-			s.reportMissing(&c, p, r, seq)
-		} else if made := s.answeredChange(r); made != nil && r.Plate != "" && made.plate != r.Plate {
-			c.add(Broken, []HistoryEvent{made.event()}, "%s acknowledged %s %s, but the answer belongs to another change: %s",
-				p.Node, r.Text, r.Plate, made.event().Text)
-		}
-	}
+	acknowledged := s.checkAcknowledged(&c)
+	unchecked := 0
 	var lagging []lot.Host
 	for _, st := range s.distinctStates {
 		if author := s.findLaggingAuthor(st); author != nil {
@@ -91,6 +79,28 @@ func (s *session) checkLost() Check {
 	}
 	s.noteIncomplete(&c, unchecked)
 	return c
+}
+
+// checkAcknowledged checks that some reachable node has each acknowledged write, and returns how many there are.
+func (s *session) checkAcknowledged(c *Check) (acknowledged int) {
+	for p, r := range s.answers() {
+		isWrite := r.First != 0 || r.Plate != ""
+		if r.Code != "" || !isWrite {
+			continue
+		}
+		acknowledged++
+		if seq := s.firstUnseen(r); seq > 0 || r.First == 0 {
+			s.reportMissing(c, p, r, seq)
+			maySurvive := len(s.unreached) > 0 || s.mayBeUnapplied() || s.mayBeOnDisk(s.byHost[r.Host], seq)
+			if !maySurvive {
+				s.figures.Lost++
+			}
+		} else if made := s.answeredChange(r); made != nil && r.Plate != "" && made.plate != r.Plate {
+			c.add(Broken, []HistoryEvent{made.event()}, "%s acknowledged %s %s, but the answer belongs to another change: %s",
+				p.Node, r.Text, r.Plate, made.event().Text)
+		}
+	}
+	return acknowledged
 }
 
 // describeKept returns the summary for a passing "lost" check.
@@ -169,6 +179,8 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 		level, why = Inconclusive, ", and only an unreachable node has the change"
 	case len(s.unreached) > 0:
 		level, why = Inconclusive, ", but no reachable node has the change"
+	case s.mayBeUnapplied():
+		level, why = Inconclusive, ", but no live node has applied the change yet; heal the network, and ask again"
 	case s.hasSeveralLogs:
 		level, why = Inconclusive, ", but perhaps in another lot"
 	case hasTooFewCopies && len(dead)+s.countPossibleHolders(r, seq) > r.Need:
@@ -192,6 +204,9 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 	events := []HistoryEvent{{At: r.Real, Node: p.Node, Text: fmt.Sprintf("%s %s: ok", r.Text, r.Plate)}}
 	c.add(level, events, "%s acknowledged %s %s%s", p.Node, r.Text, r.Plate, why)
 }
+
+// mayBeUnapplied reports whether a fault may keep Raft nodes from learning that an entry in their logs was committed.
+func (s *session) mayBeUnapplied() bool { return !s.isCRDT() && s.hasFaults() }
 
 // formerHolders returns the nodes that once had a change. dead lists the author and the holders that reported no state,
 // and how says whether they died or left. forgot names a reachable holder, if there is one.

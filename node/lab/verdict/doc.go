@@ -2,7 +2,8 @@
 // the generator, package fault is the nemesis, and package audit collects the [Evidence]. Like any such checker, it
 // judges one execution, not the algorithm.
 //
-// Start with [Judge] in judge.go. session.go indexes the evidence, and causality.go holds the model.
+// Start with [Judge] in judge.go. session.go indexes the evidence, and causality.go holds the model. [Measure] in
+// figures.go counts a whole run for "parking compare".
 //
 // # Evidence
 //
@@ -60,7 +61,8 @@
 // change, and the first rule that matches decides:
 //
 //  1. The reply lists no change, or a process that made, acknowledged or received the change is still reachable: Broken.
-//  2. A running node is unreachable, or the histories span several Raft logs: [Inconclusive], as the change may be there.
+//  2. A running node is unreachable, the histories span several Raft logs, or a fault may keep Raft from applying its
+//     log: [Inconclusive], as the change may be there.
 //  3. Fewer nodes had the change than the acknowledgement promised: Broken. If dead processes whose histories might omit
 //     its arrival could make up the difference, it is Inconclusive instead.
 //  4. Raft has a quorum, which must hold every committed change: Broken.

@@ -54,8 +54,8 @@ type episode struct {
 // maxCauses limits how many causes a summary lists.
 const maxCauses = 3
 
-// summarize returns the time covered by the episodes, and a text such as "5 s in 2 periods after gary died, and during
-// pause larry". It sorts all in place, longest first.
+// summarize returns the time covered by the episodes, and a text such as "a total of 5 s in 2 periods after gary died,
+// and during pause larry". It sorts all in place, longest first.
 func summarize(all []episode) (total time.Duration, text string) {
 	var periods []period
 	var causes []string
@@ -72,7 +72,7 @@ func summarize(all []episode) (total time.Duration, text string) {
 	}
 	text = formatDuration(total)
 	if len(periods) > 1 {
-		text += fmt.Sprintf(" in %d periods", len(periods))
+		text = fmt.Sprintf("a total of %s in %d periods", text, len(periods))
 	}
 	isPartlyExplained := len(causes) > 0 && slices.ContainsFunc(all, func(e episode) bool { return e.cause == "" })
 	if len(causes) > maxCauses || isPartlyExplained {
@@ -153,15 +153,19 @@ func mostOverlapping(faults []period, p period) (cause period) {
 // faultClause returns a trailing clause that attributes p to a fault, such as ", during pause larry", or "".
 func (s *session) faultClause(p period) string {
 	cause := mostOverlapping(s.faults, p)
+	during := "during "
+	if strings.HasSuffix(cause.fault, history.Stalled) { // a clause, whereas other faults are named by their command
+		during = "while "
+	}
 	switch isOngoing := !p.to.Before(s.Now); {
 	case cause.fault == "":
 		return ""
 	case isOngoing && cause.to.Before(s.Now): // the effect has outlasted the fault
 		return ", since " + cause.fault
 	case p.to.Sub(cause.to) > splitGrace:
-		return ", beginning during " + cause.fault
+		return ", beginning " + during + cause.fault
 	}
-	return ", during " + cause.fault
+	return ", " + during + cause.fault
 }
 
 // unexplainedTime returns how much of p falls neither within an excuse, such as a fault, nor within grace after one.

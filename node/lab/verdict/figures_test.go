@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/lab/history"
 )
 
 func TestFigures(t *testing.T) {
@@ -31,6 +32,99 @@ func TestFigures(t *testing.T) {
 		}
 		if got := Judge(w.evidence()).Figures; got != want {
 			t.Errorf("the figures are %+v, want %+v", got, want)
+		}
+	})
+}
+
+func TestLostFigure(t *testing.T) {
+	for name, c := range map[string]struct {
+		play func(larry, gary, harry *node)
+		want int
+	}{
+		"another node has it": {func(l, g, _ *node) {
+			l.acknowledge(l.spread("A", g), 0)
+			l.crash()
+		}, 0},
+		"its only node died": {func(l, _, _ *node) {
+			l.acknowledge(l.enter("A"), 0)
+			l.acknowledge(l.enter("B"), 0)
+			l.enter("UNCONFIRMED")
+			l.crash()
+		}, 2},
+		"an unreachable node may have it": {func(l, g, _ *node) {
+			l.acknowledge(l.enter("A"), 0)
+			l.crash()
+			g.unreached = true
+		}, 0},
+		"another dead node's disk has it": {func(l, g, _ *node) {
+			g.note(g, history.CreatedData)
+			l.acknowledge(l.spread("A", g), 0)
+			l.crash()
+			g.crash()
+		}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *cluster) {
+				c.play(w.startThree(5))
+
+				if got := Judge(w.evidence()).Figures.Lost; got != c.want {
+					t.Errorf("Judge counts %d lost changes, want %d", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestRaftChangeBehindAFaultIsNotLost(t *testing.T) {
+	simulate(t, func(t *testing.T, w *cluster) {
+		w.e.Ledger = "raft"
+		larry, gary, _ := w.startThree(5)
+		gary.injectFault(1, "link gary<>harry cut")
+		larry.acknowledge(larry.enter("A"), 0)
+		larry.crash()
+
+		r := w.check(map[string]Level{"lost": Inconclusive})
+
+		if r.Figures.Lost != 0 {
+			t.Errorf("the leader died while its followers were cut apart: got %d lost changes, want 0", r.Figures.Lost)
+		}
+	})
+}
+
+func TestLinesClaimOnlyWhatHappened(t *testing.T) {
+	checkLines(t, []lineCase{
+		{"the lot grows after it was full", "crdt", func(_ *cluster, l, g, h *node) {
+			l.spread("A", g, h)
+			l.spread("B", g, h)
+			time.Sleep(time.Second)
+			grown := l.set("spaces", 100, false)
+			g.receive(grown)
+			h.receive(grown)
+		}, Kept, map[string]string{"capacity": "kept: at most 2 of 2 spaces taken"}},
+		{"a gate runs twice during a stall", "crdt", func(_ *cluster, l, g, _ *node) {
+			l.injectFault(1, "larry"+history.Stalled)
+			g.startGates(1)
+			time.Sleep(3 * time.Second)
+			g.stopGates(1)
+			l.heal(1)
+		}, Kept, map[string]string{"gates": "split: gate 1 ran on two nodes for 3 s, while larry stood still"}},
+	})
+}
+
+func TestReportSaysWhenTheLotBegan(t *testing.T) {
+	simulate(t, func(t *testing.T, w *cluster) {
+		began := time.Now()
+		larry, _, _ := w.startThree(2)
+		time.Sleep(time.Minute)
+		larry.crash()
+		w.start("mary")
+
+		if r := Judge(w.evidence()); !r.Began.Equal(began) || r.MayBeOlder {
+			t.Errorf("with all histories: Began = %v, MayBeOlder = %v; want %v, false", r.Began, r.MayBeOlder, began)
+		}
+		larry.hidden = true
+		if !Judge(w.evidence()).MayBeOlder {
+			t.Error("without the founder's history: MayBeOlder = false, want true")
 		}
 	})
 }

@@ -234,7 +234,7 @@ func TestCapacity(t *testing.T) {
 			g.receive(all...)
 			l.receive(all...)
 			h.receive(all...)
-		}, map[string]Level{"capacity": Allowed}, Kept, "capacity", []string{"4 vehicles in 2 spaces for 5 s"}},
+		}, map[string]Level{"capacity": Allowed}, Kept, "capacity", []string{"4 vehicles in 2 spaces for a total of 5 s"}},
 		{"too many vehicles after the number of spaces is reduced", func(w *cluster, l, g, h *node) {
 			all := enter(l, "A", "B")
 			time.Sleep(time.Second)

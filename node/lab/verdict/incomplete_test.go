@@ -280,13 +280,14 @@ func TestLinesSumUp(t *testing.T) {
 			g.startGates(2, 4)
 			time.Sleep(time.Second)
 			splitDuring(g, 1, "isolate gary", 2, 1, 3, 2, 4)
-		}, Kept, map[string]string{"gates": "split: gates 1-4 ran on two nodes for up to 3 s, during isolate gary"}},
+		}, Kept, map[string]string{"gates": "split: gates 1-4 ran on two nodes for 3 s, during isolate gary (some gates for less)"}},
 		{"gates split in two faults", "crdt", func(w *cluster, l, g, h *node) {
 			fourGates(w, l)
 			splitDuring(g, 1, "isolate gary", 2, 1)
 			splitDuring(h, 2, "isolate harry", 3, 2, 4)
 		}, Kept, map[string]string{
-			"gates": "split: gates 1, 2 and 4 ran on two nodes for up to 5 s in 2 periods, during isolate harry, and during isolate gary",
+			"gates": "split: gates 1, 2 and 4 ran on two nodes for a total of 5 s in 2 periods, " +
+				"during isolate harry, and during isolate gary (some gates for less)",
 		}},
 		{"a gate on three nodes, and later on two without a fault", "crdt", func(_ *cluster, _, g, h *node) {
 			h.startGates(1)
@@ -299,7 +300,7 @@ func TestLinesSumUp(t *testing.T) {
 			time.Sleep(time.Second)
 			g.stopGates(1)
 		}, Kept, map[string]string{
-			"gates": "split: gate 1 ran on up to 3 nodes for 3 s in 2 periods, during isolate gary, and at other times",
+			"gates": "split: gate 1 ran on up to 3 nodes for a total of 3 s in 2 periods, during isolate gary, and at other times",
 		}},
 		{"one owner leaves, and the next one dies", "crdt", func(_ *cluster, l, g, h *node) {
 			l.log.Add(history.Record{Kind: history.Ended, Text: "left"})
@@ -310,7 +311,7 @@ func TestLinesSumUp(t *testing.T) {
 			g.crash()
 			time.Sleep(2 * time.Second)
 			h.startGates(1)
-		}, Kept, map[string]string{"gates": "gap: gate 1 ran on no node for 3 s in 2 periods after gary died, and after larry left"}},
+		}, Kept, map[string]string{"gates": "gap: gate 1 ran on no node for a total of 3 s in 2 periods after gary died, and after larry left"}},
 		{"users remove spaces after the peak", "crdt", func(w *cluster, l, _, _ *node) {
 			w.share(l.enter("A"), l.enter("B"))
 			time.Sleep(time.Second)

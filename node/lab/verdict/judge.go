@@ -25,9 +25,11 @@ func Judge(e Evidence) Report {
 	if !s.isCRDT() {
 		r.Checks = append(r.Checks, s.checkOrder())
 	}
-	s.countAnswers()
 	r.Outcome = outcome(r.Checks)
 	r.Figures = s.figures
+	r.Figures.setPercentiles(s.countAnswers(&r.Figures, time.Time{}))
+	r.Began = e.Now
+	r.MayBeOlder = s.missing != ""
 	for _, st := range e.States {
 		r.Reached = append(r.Reached, st.Host.Node)
 		if s.byHost[st.Host].history == nil {
@@ -36,6 +38,7 @@ func Judge(e Evidence) Report {
 	}
 	r.Unreached = nodeNames(s.unreached)
 	for _, p := range s.withHistory {
+		r.Began = earliest(r.Began, p.history.From)
 		if p.hasExited() && !p.isSavedAuthor() {
 			r.Dead = append(r.Dead, p.Node)
 		}
@@ -49,30 +52,6 @@ func nodeNames(hosts []lot.Host) (names []string) {
 		names = append(names, h.Node)
 	}
 	return names
-}
-
-// countAnswers computes the request counts and latency percentiles for entries and exits.
-func (s *session) countAnswers() {
-	var latencies []time.Duration
-	for _, r := range s.answers() {
-		if r.Plate == "" {
-			continue
-		}
-		latencies = append(latencies, r.Real.Sub(r.Received))
-		switch r.Code {
-		case "":
-			s.figures.Accepted++
-		case lot.Unknown:
-			s.figures.Unknown++
-		default:
-			s.figures.Refused++
-		}
-	}
-	slices.Sort(latencies)
-	if len(latencies) > 0 {
-		s.figures.P50 = latencies[len(latencies)/2]
-		s.figures.P99 = latencies[len(latencies)*99/100]
-	}
 }
 
 // checkConverged compares the reachable nodes' digests. Different digests with equal version vectors are a safety

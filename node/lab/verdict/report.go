@@ -41,17 +41,11 @@ type Report struct {
 	NoHistory []string // nodes in Reached that supplied no history
 	Checks    []Check
 	Figures   Figures
-}
 
-// Figures measure a session as its users experienced it, so that ledgers with different promises can be compared.
-type Figures struct {
-	Accepted  int           // entries and exits that succeeded
-	Refused   int           // those that definitely failed
-	Unknown   int           // those with an indeterminate outcome
-	Over      int           // peak number of vehicles over capacity
-	TwoOwners time.Duration // time during which some gate had several owners
-	NoOwner   time.Duration // time during which some gate had none
-	P50, P99  time.Duration // latency of entries and exits
+	// Began is when the lot's first process started. The report says nothing about earlier lots.
+	Began time.Time
+	// MayBeOlder is true if some history is missing, so that the lot may have begun before Began.
+	MayBeOlder bool
 }
 
 // A Check is the result of checking one promise.

@@ -29,6 +29,20 @@ func (s *session) lastWithSameDisk(p *process) *process {
 	return last
 }
 
+// mayBeOnDisk reports whether a change that no reachable node has could still come back from a data directory.
+func (s *session) mayBeOnDisk(author *process, seq uint64) bool {
+	return !s.HasMajority && slices.ContainsFunc(s.withHistory, func(p *process) bool {
+		if p != author && p.arrival(author, seq) == neverSeen {
+			return false
+		}
+		last := s.lastWithSameDisk(p)
+		if last == nil {
+			return false
+		}
+		return last.state == nil || !s.isCRDT() // a restarted Raft node may need a quorum to apply the rest of its log
+	})
+}
+
 // Under CRDT, a power cut can lose the writes since the last fsync: normally a second's worth, but more if fsync hangs.
 const (
 	unsyncedTime    = time.Second

@@ -184,7 +184,7 @@ func typedEvent(typed news.Typed) *Event {
 }
 
 func verdictEvent(r verdict.Report) *Event {
-	e := &Event{Kind: KindVerdict, Outcome: r.Outcome}
+	e := &Event{Kind: KindVerdict, Outcome: r.Outcome, Began: millis(r.Began)}
 	for _, c := range r.Checks {
 		e.Checks = append(e.Checks, Check{Name: c.Name, Word: c.Word, Level: c.Worst(), Text: c.Text})
 	}

@@ -104,6 +104,7 @@ type Event struct {
 
 	Outcome verdict.Level `json:"outcome,omitempty"`
 	Checks  []Check       `json:"checks,omitempty"`
+	Began   Millis        `json:"began,omitempty"` // when the judged lot began
 
 	Group *GroupState `json:"group,omitempty"` // the node's full Raft state, not a delta
 

@@ -320,8 +320,9 @@ export class Sentences {
     return change && [describeChanges(change.node, [change]), `${clock(change.at).slice(0, 8)}. ${describeSpread(this.history, change, position)}`];
   }
 
-  verdict({ outcome, checks }, position) {
-    const what = `Verdict: ${VERDICTS[outcome] ?? outcome}.`, isShown = c => c.name !== 'gates' || !this.history.hidden.has('gates');
+  verdict({ outcome, checks, began }, position) {
+    const since = began && outcome === 'kept' ? ` since this lot began at ${clock(began).slice(0, 8)}` : '';
+    const what = `Verdict: ${VERDICTS[outcome] ?? outcome}${since}.`, isShown = c => c.name !== 'gates' || !this.history.hidden.has('gates');
     const over = this.history.running(position).map(node => node.at(position)).find(view => view.taken > view.spaces);
     if (outcome === 'kept' && over) { // without its reason, the headline would contradict the lots below it
       const reason = over.group ? 'Raft refuses new vehicles, but users may close spaces' : 'The crdt ledger does not promise this limit';

@@ -42,6 +42,13 @@ test('a kept verdict above a lot that is too full gives the reason', () => {
   }
 });
 
+test('a kept verdict says when its lot began', () => {
+  const c = new Cluster(NAMES), began = new Date(2026, 0, 2, 12, 3, 1).getTime();
+  c.add({ kind: 'verdict', outcome: 'kept', checks: [], began });
+  const { what } = c.history.headlines.at(c.history.scale.position(c.at), true);
+  equal(what, 'Verdict: every promise was kept since this lot began at 12:03:01.', 'the headline');
+});
+
 test('the card of dots has exactly the dots that have arrived, in any order', () => {
   const c = new Cluster(NAMES), next = random(seed), arrived = new Set();
   c.add({ kind: 'slide', slide: { subject: 'dots' } });
