@@ -10,6 +10,7 @@ import (
 	"parking/cmd/internal/demo"
 	"parking/cmd/internal/session"
 	"parking/node"
+	"parking/node/core/replica"
 	"parking/repl/console"
 	"parking/repl/settings"
 	"parking/scripts"
@@ -106,6 +107,7 @@ func listSessions() string {
 
 func compareCommand(sources settings.Sources) *cobra.Command {
 	d := newDemo(sources)
+	var ack int
 	c := &cobra.Command{
 		Use:   "compare [FILE]",
 		Short: "play a session under both ledgers and compare the results",
@@ -117,10 +119,19 @@ In the default session, 95 of 100 spaces are taken when the network splits in
 two, and then 10 more vehicles arrive on each side. With --ui, the default is
 the shorter "partition" session.`,
 		Example: `  parking compare                  print the differences
+  parking compare my.park --ack 2  add a column for crdt with --ack 2
   parking compare partition --ui   step through both runs in a browser`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return settings.Usagef("expected one session, got %d", len(args))
+			}
+			switch {
+			case !d.OnCommandLine("ack"):
+				ack = 0 // PARKING_ACK is meant for nodes
+			case ack == 0 || node.CheckAck(ack) != nil:
+				return settings.Usagef("--ack must be from 1 to %d (got %d); the crdt column already shows --ack 0", replica.MaxAcks, ack)
+			case d.UI:
+				return settings.Usagef("--ack only adds a column to the table, so it can't be combined with --ui; use it in a separate run")
 			}
 			if d.UI && len(args) == 0 {
 				args = []string{"partition"} // the usual default has too many steps for an audience
@@ -142,11 +153,12 @@ the shorter "partition" session.`,
 				if d.UI {
 					return d.CompareOnPage(ctx, sig, script)
 				}
-				return demo.CompareLedgers(ctx, sig, script)
+				return demo.CompareLedgers(ctx, sig, script, ack)
 			})
 		},
 	}
 	c.Flags().BoolVar(&d.UI, "ui", false, "show both runs on the live page, in a browser")
+	c.Flags().IntVar(&ack, "ack", 0, "add a third column for crdt with --ack `N`")
 	return c
 }
 

@@ -122,6 +122,9 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 		out = io.MultiWriter(out, screen.Record)
 		failures = io.MultiWriter(failures, screen.Record)
 	}
+	if d.IsSet("ledger") && slices.ContainsFunc(all, func(s *session.Script) bool { return s.Ledger == "" }) {
+		fmt.Fprintf(out, "playing with --ledger %s\n", d.Ledger)
+	}
 	if d.UI || d.KeepNodes {
 		return d.playAndStay(ctx, sig, all[0], screen, restoreEcho)
 	}
@@ -184,7 +187,8 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	d.Note = printOnce(os.Stderr)
 	if d.UI {
 		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
-		if d.afterSession != nil { // one of the two runs of CompareOnPage
+		isCompared := d.afterSession != nil
+		if isCompared || d.IsSet("ledger") && first.Ledger == "" {
 			d.presentation.Label("With --ledger " + d.Ledger)
 		}
 		switch {

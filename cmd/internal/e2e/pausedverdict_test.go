@@ -1,15 +1,13 @@
 package e2e
 
 import (
-	"context"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"parking/node/testkit"
 )
 
-// When a session ends, --verdict and "parking compare" query one of its nodes. They must not hang if the session left
+// When a session ends, --verdict and "parking compare" may query one of its nodes. They must not hang if the session left
 // nodes paused.
 func TestVerdictWithPausedNodes(t *testing.T) {
 	testkit.NeedsLong(t, "a verdict waits for paused nodes")
@@ -29,12 +27,10 @@ func TestVerdictWithPausedNodes(t *testing.T) {
 	}
 	t.Run("compare", func(t *testing.T) {
 		t.Parallel()
-		ctx, cancel := context.WithTimeout(t.Context(), 2*testkit.Patience)
-		defer cancel()
-		compare := exec.CommandContext(ctx, parking, "compare", sessionFile(t, start+"ben> track_entry A 1\nben> pause ann\n"))
-		compare.Env = testkit.Env(t, "TMPDIR="+testkit.ShortDir(t))
-		if out, err := compare.CombinedOutput(); err != nil || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), "in or out 1 1") {
-			t.Errorf("compare prints, %v\n%s", err, out)
+		const want = "in or out 1 1 confirmed changes that were lost 0 0"
+		steps := "ben> track_entry A 1\nben> await converged\nkill cay\nben> pause ann\nkill ben\n"
+		if out, exitCode := compareSession(t, start+steps); exitCode != 0 || !strings.Contains(out, want) {
+			t.Errorf("parking compare exited with %d and printed\n%s\nwant 0 and %q", exitCode, out, want)
 		}
 	})
 }

@@ -44,8 +44,7 @@ func testFreePlay(t *testing.T, dir string) {
 	p.await("only the run under Raft loses the message", `['crdt', 'raft'].map(ledger =>
 		document.querySelector('.' + ledger + ' iframe').run.scenario.inputs.some(input => input.kind === 'lose')).join() === 'false,true' &&
 		document.querySelector('#comparison aside').innerText.includes('affect only raft')`)
-	p.await("each picture gives the reason for its verdict", `[...document.querySelectorAll('#comparison iframe')].every(frame =>
-		frame.contentDocument.querySelector('#headline > p').checkVisibility())`)
+	p.await("the summary says which run has disks", `document.querySelector('#difference').textContent.endsWith('Only the Raft run has disks.')`)
 	p.send(kb.Escape)
 	p.reload()
 	p.await("a reload keeps the run", runsRaft+` && observer.nodes().length === 5 && parking.history.subject.name === ''`)

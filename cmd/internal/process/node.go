@@ -63,6 +63,9 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 	if g.cfg.Ledger != "" {
 		n.cmd.Env = append(n.cmd.Env, "PARKING_LEDGER="+g.cfg.Ledger)
 	}
+	if g.cfg.Ack > 0 {
+		n.cmd.Env = append(n.cmd.Env, fmt.Sprint("PARKING_ACK=", g.cfg.Ack))
+	}
 	n.cmd.Stderr = log
 	// A separate process group shields the node from Ctrl-C, which leaves this process in charge of the shutdown.
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"parking/node/lab/history"
 	"parking/repl"
 	"parking/repl/rundir"
 )
@@ -29,6 +30,7 @@ type Config struct {
 	Exe    string   // path of the parking executable
 	Env    []string // the nodes' environment; PARKING_* variables are dropped
 	Ledger string   // default ledger, which a node's flags can override
+	Ack    int      // default --ack, likewise
 	Temp   string   // where to create the group's directory; empty means os.TempDir
 }
 
@@ -82,6 +84,21 @@ func (g *Group) JoinEnv() []string {
 		"PARKING_COOKIE_FILE=" + CookieFile(g.dir),
 		"PARKING_LEDGER=" + g.cfg.Ledger,
 	}
+}
+
+// Histories returns the history of every process in [Group.Nodes], or an error if one is gone.
+func (g *Group) Histories() ([]history.Stored, error) {
+	stored, err := history.NewDir(filepath.Join(g.dir, rundir.HistoryDir), Cluster).Stored()
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range g.Nodes() {
+		if !slices.ContainsFunc(stored, func(s history.Stored) bool { return s.Host == n.Host }) {
+			return nil, fmt.Errorf("%s's history is missing; start at most %d processes, or set TMPDIR to a local disk with free space",
+				n.Name, history.MaxProcesses)
+		}
+	}
+	return stored, nil
 }
 
 // CookieFile returns the path of the cookie file, given a [Group.Dir].

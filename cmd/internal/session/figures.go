@@ -1,68 +1,32 @@
 package session
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"fmt"
-	"io"
+	"strconv"
 	"time"
 
-	"parking/repl"
+	"parking/node/lab/verdict"
 )
 
-// Figures holds one run's metrics, keyed by their JSON field names in the output of "verdict".
-type Figures map[string]float64
-
-// comparedFigures lists the rows of the ledger comparison table.
-var comparedFigures = []struct {
-	key, meaning string
-	unit         time.Duration // 0 for a plain count
-}{
-	{"accepted", "vehicles let in or out", 0},
-	{"refused", "requests refused", 0},
-	{"unknown", "requests with an unknown outcome", 0},
-	{"over", "vehicles over capacity, at the peak", 0},
-	{"two_owners_seconds", "time a gate ran on two nodes at once", time.Second},
-	{"no_owner_seconds", "time a gate was down", time.Second},
-	{"p50_ms", "response time, median", time.Millisecond},
-	{"p99_ms", "response time, 99th percentile", time.Millisecond},
+// FigureRows returns a label and a formatted value for each row of a comparison of ledgers.
+func FigureRows(f verdict.Figures) [][2]string {
+	return [][2]string{
+		{"vehicles let in or out", strconv.Itoa(f.Accepted)},
+		{"confirmed changes that were lost", strconv.Itoa(f.Lost)},
+		{"requests refused", strconv.Itoa(f.Refused)},
+		{"requests with an unknown outcome", strconv.Itoa(f.Unknown)},
+		{"vehicles over capacity, at the peak", strconv.Itoa(f.Over)},
+		{"time a gate ran on two nodes at once", twoDigits(f.TwoOwners)},
+		{"time a gate was down", twoDigits(f.NoOwner)},
+		{"response time, median", twoDigits(f.P50)},
+		{"response time, 99th percentile", twoDigits(f.P99)},
+	}
 }
 
-// Measure runs "verdict" on a node and returns the cluster-wide figures so far.
-func Measure(ctx context.Context, node repl.Session) (Figures, error) {
-	var verdict struct{ Figures Figures }
-	var document bytes.Buffer
-	// Ask for the table format as well, because the live page displays this answer.
-	err := node.Exec(ctx, repl.Parse("verdict"), repl.Options{Format: repl.Table, Document: &document}, io.Discard, io.Discard)
-	if document.Len() > 0 { // a failing verdict returns an error but still has figures
-		err = json.Unmarshal(document.Bytes(), &verdict)
+// twoDigits formats d with two significant digits.
+func twoDigits(d time.Duration) string {
+	precision := time.Duration(1)
+	for d >= 100*precision {
+		precision *= 10
 	}
-	return verdict.Figures, err
-}
-
-// Rows returns a label and a formatted value for each row of the comparison table.
-func (f Figures) Rows() (rows [][2]string) {
-	for _, row := range comparedFigures {
-		value := fmt.Sprint(int(f[row.key]))
-		if row.unit != 0 {
-			d := time.Duration(f[row.key] * float64(row.unit))
-			precision := time.Duration(1)
-			for d >= 100*precision { // keep two significant digits
-				precision *= 10
-			}
-			value = d.Round(precision).String()
-		}
-		rows = append(rows, [2]string{row.meaning, value})
-	}
-	return rows
-}
-
-// PrintComparison prints the two ledgers' figures side by side.
-func PrintComparison(out io.Writer, crdt, raft Figures) {
-	fmt.Fprintf(out, "%-46s %8s %8s\n", "", "crdt", "raft")
-	ofRaft := raft.Rows()
-	for i, row := range crdt.Rows() {
-		fmt.Fprintf(out, "%-46s %8s %8s\n", row[0], row[1], ofRaft[i][1])
-	}
+	return d.Round(precision).String()
 }

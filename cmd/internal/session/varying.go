@@ -121,7 +121,8 @@ var masks = []mask{
 	newMask(`^( gates +split +)gates? [-\d, and]+ (ran on [^;]*? nodes for) DURATION.*`, "$1... $2 ..."),
 	newMask(`^( gates +)(?:gap|one each) .*`, "$1...").onlyIf(gatesMoved),
 	newMask(`^( gates +)gap .*`, "$1..."),
-	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|(?:beginning )?(?:during|while))( [^,]*).*)?`, "$1 ...$2"),
+	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|(?:beginning )?(?:during|while))( [^,]*).*)?`,
+		"$1 ...$2"),
 	newMask(`(have different states: digest) .*`, "$1 ..."), // even the order of the nodes depends on the digests
 	newMask(`^(?:   gates, \w+: |     CLOCK_TIME  | "verdict --details" shows the events behind).*`, ""),
 

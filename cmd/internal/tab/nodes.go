@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parking/cmd/internal/session"
@@ -53,6 +54,9 @@ type nodes struct {
 	board     fault.MemoryBoard
 	running   sync.WaitGroup
 
+	// Entries and exits that no history has, because their node was dead or died before it answered.
+	refused, unknown atomic.Int64
+
 	mu     sync.Mutex
 	latest []*process                 // each node's latest process, in order of first start
 	disks  map[[2]string]*disk.Memory // keyed by --data and node name
@@ -72,6 +76,7 @@ func newNodes(ledger string, hub *watch.Hub) (*nodes, error) {
 // A process is one incarnation of a node. It implements [repl.Session]. See nodes.run for leave, kill and exit.
 type process struct {
 	repl.Engine
+	nodes    *nodes
 	node     node.Internals
 	host     *simnet.Host
 	flags    []string
@@ -97,11 +102,18 @@ func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 	defer cancel()
 	stop := context.AfterFunc(p.lifetime, cancel)
 	defer stop()
-	if p.isRunning() {
+	wasRunning := p.isRunning()
+	if wasRunning {
 		err = p.Engine.Exec(ctx, line, opt, out, remarks)
 	}
 	switch {
+	case !p.isRunning() && wasRunning && line.IsRequest():
+		p.nodes.unknown.Add(1)
+		return lot.Refuse(lot.Unknown, `%s stopped before it answered, so the outcome is unknown; check with "read"`, p.node.Name())
 	case !p.isRunning():
+		if line.IsRequest() {
+			p.nodes.refused.Add(1)
+		}
 		return lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, p.node.Name())
 	case errors.Is(err, repl.ErrDie):
 		time.AfterFunc(time.Millisecond, p.kill) // let the command's event reach the page first
@@ -154,7 +166,7 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	case n.latest[i].isRunning():
 		return nil, lot.Refuse(lot.Refused, "%s is already running", name)
 	}
-	p = &process{flags: flags}
+	p = &process{nodes: n, flags: flags}
 	cfg := node.DefaultConfig()
 	cfg.Name = name
 	cfg.Ledger = n.ledger
@@ -356,6 +368,17 @@ func (n *nodes) find(nameOrAddr string) *process {
 func (n *nodes) isDead(name string) bool {
 	p := n.find(name)
 	return p != nil && !p.isRunning()
+}
+
+// storedHistories returns the history of every process so far. The archive can't read those of running ones.
+func (n *nodes) storedHistories() []history.Stored {
+	stored, _ := n.histories.Stored() // never fails in memory
+	for i, s := range stored {
+		if s.Alive {
+			stored[i].Segments = n.find(s.Host.Node).node.History
+		}
+	}
+	return stored
 }
 
 // close shuts down every node gracefully and waits for their goroutines.

@@ -26,6 +26,8 @@ import (
 	"parking/node"
 	"parking/node/consensus/raft"
 	"parking/node/event/news"
+	"parking/node/lab/audit"
+	"parking/node/lab/verdict"
 	"parking/node/lab/watch"
 	"parking/node/wait"
 	"parking/repl"
@@ -62,9 +64,11 @@ type reply struct {
 	Number int    `json:"number"`
 	repl.PageReply
 
+	IsRequest bool `json:"isRequest,omitempty"` // the command was an entry or exit, so the figures count it
+
 	// Set only for measure.
-	Figures [][2]string     `json:"figures,omitempty"` // label and formatted value
-	Values  session.Figures `json:"values,omitempty"`
+	Figures [][2]string `json:"figures,omitempty"` // label and formatted value
+	Values  any         `json:"values,omitempty"`  // see [repl.FiguresDocument]
 }
 
 // A Tab is a simulated cluster driven by one page.
@@ -75,6 +79,7 @@ type Tab struct {
 	carrier *carrier
 	slides  *slides.Presentation // nil without a lesson
 	ready   chan struct{}        // closed when the setup is complete
+	readyAt time.Time            // set before ready is closed
 	running sync.WaitGroup
 
 	mu   sync.Mutex
@@ -167,6 +172,7 @@ func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 	t.running.Go(func() {
 		defer close(t.ready)
 		err := t.start(ctx)
+		t.readyAt = time.Now()
 		t.emit(newReply(0, err))
 	})
 	for {
@@ -192,12 +198,12 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	switch in.Kind {
 	case "command":
 		result := repl.ExecFromPage(ctx, in.Node, in.Line, t.execOn)
-		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: result})
+		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: result, IsRequest: repl.Parse(in.Line).IsRequest()})
 	case "measure":
 		figures, err := t.measure(ctx)
 		r := newReply(in.Number, err)
-		r.Figures = figures.Rows()
-		r.Values = figures
+		r.Figures = session.FigureRows(figures)
+		r.Values = repl.FiguresDocument(figures)
 		t.emit(r)
 	case "next":
 		if t.slides != nil {
@@ -210,16 +216,16 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	}
 }
 
-// measure returns the statistics of the run so far.
-func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
-	running := t.nodes.filter((*process).isRunning)
-	if len(running) == 0 {
-		return nil, lot.Refuse(lot.Unreachable, "cannot get the figures because no nodes are running; restart one")
-	}
-	figures, err := session.Measure(ctx, running[0])
-	if figures != nil { // count only the user's vehicles
-		figures["accepted"] = max(0, figures["accepted"]-float64(len(t.setup.Vehicles)))
-	}
+// settleTime is how long commands that are still waiting at the end of a run get for their answers.
+const settleTime = 3 * time.Second
+
+// measure returns the figures of the run so far, leaving out the requests of the setup.
+func (t *Tab) measure(ctx context.Context) (verdict.Figures, error) {
+	end := time.Now()
+	wait.For(ctx, settleTime)
+	figures, err := audit.Measure(t.nodes.storedHistories(), t.readyAt, end)
+	figures.Refused += int(t.nodes.refused.Load())
+	figures.Unknown += int(t.nodes.unknown.Load())
 	return figures, err
 }
 

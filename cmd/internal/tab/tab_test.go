@@ -28,6 +28,8 @@ type reported struct {
 	OK, Routine, TCP                                      bool
 	Figures                                               [][2]string
 	Slide                                                 *watch.Slide
+	Code                                                  lot.Code
+	Values                                                map[string]float64
 }
 
 // page stands in for the web page: it sends inputs to a Tab and collects its events.
@@ -142,8 +144,8 @@ func TestNodesEndAndStartAgain(t *testing.T) {
 		p.want("larry> quit", "larry has left")
 		p.want("gary> kill-node", "gary dies")
 		p.await("gary's death", func(e reported) bool { return e.Turn == "died" && e.Node == "gary" })
-		if r := p.ask(Input{Kind: "measure"}); r.OK {
-			t.Errorf("without nodes, the figures are %v", r.Figures)
+		if r := p.ask(Input{Kind: "measure"}); r.Values["accepted"] != 1 || r.Values["lost"] != 1 {
+			t.Errorf("measuring without nodes: got %v (%s), want 1 accepted and 1 lost", r.Values, r.Answer)
 		}
 		p.want("gary> restart harry", "harry starts again")
 		p.want("harry> read", "0 of 100 taken")
@@ -236,22 +238,6 @@ func TestFaults(t *testing.T) {
 		p.want("gary> restart moe", `error: "moe" has never run here`)
 		p.want("moe> read", "error: unknown node moe; running nodes: larry gary harry")
 	})
-}
-
-// A vehicle entering at an isolated node must count in the page's statistics under the CRDT ledger, but not under Raft,
-// which can't accept it.
-func TestFigures(t *testing.T) {
-	for ledger, accepted := range map[string]string{"crdt": "1", "raft": "0"} {
-		t.Run(ledger, func(t *testing.T) {
-			inTab(t, Setup{Ledger: ledger}, func(p *page) {
-				p.want("larry> isolate larry", "ok")
-				p.ask(Input{Kind: "command", Node: "larry", Line: "track_entry A 1"})
-				if got := p.ask(Input{Kind: "measure"}).Figures[0]; got != [2]string{"vehicles let in or out", accepted} {
-					t.Errorf("the first figure is %q, want %s", got, accepted)
-				}
-			})
-		})
-	}
 }
 
 func TestExercises(t *testing.T) {

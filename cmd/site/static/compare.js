@@ -3,8 +3,6 @@ import { underLedger } from './scenario.js';
 import { describeDifference } from './difference.js';
 import { $, make, setText } from './page/dom.js';
 
-const SETTLING = 3e6; // microseconds after the end of the run, in which commands that wait for a majority get their answers
-
 export async function compare({ past, program }) {
   $('#comparison tbody').replaceChildren();
   $('#comparison dl').replaceChildren();
@@ -13,7 +11,7 @@ export async function compare({ past, program }) {
   const failed = [crdt, raft].find(run => !run.ok);
   if (failed) return setText($('#difference'), `The page cannot compare the runs: ${failed.answer}.`);
   const { sentence, example } = describeDifference(crdt, raft);
-  setText($('#difference'), sentence);
+  setText($('#difference'), sentence + (raft.hasDisks && !crdt.hasDisks ? ' Only the Raft run has disks.' : ''));
   if (example) renderExample(example);
   crdt.figures.forEach(([meaning, value], i) => {
     const other = raft.figures[i][1], row = make('tr', value === other ? '' : 'differs', $('#comparison tbody'));
@@ -21,18 +19,17 @@ export async function compare({ past, program }) {
   });
 }
 
-/** Repeats a run in the frame of a ledger. Returns the reply to measure, and the commands with their replies. */
+/** Repeats a run in the frame of a ledger. Returns the reply to measure, the commands with their replies, and hasDisks. */
 async function repeat(past, program, ledger) {
-  const until = past.until + SETTLING;
   const isOwn = ledger === (past.setup.ledger || 'crdt');
   const inputs = past.inputs.filter(input => isOwn || input.kind === 'command'); // the other ledger sends other messages
   const setup = isOwn ? past.setup : underLedger(past.setup, ledger);
-  const scenario = { ...past, setup, inputs: [...inputs, { kind: 'measure', at: until }], until };
+  const scenario = { ...past, setup, inputs: [...inputs, { kind: 'measure', at: past.until }] };
   const replies = await new Promise(finish => $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
     src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, finish,
   })));
   const commands = inputs.map((input, i) => ({ ...input, reply: replies.get(i + 1) })).filter(input => input.kind === 'command');
-  return { ...replies.get(scenario.inputs.length), commands };
+  return { ...replies.get(scenario.inputs.length), commands, hasDisks: setup.hasDisks };
 }
 
 /** Shows a command with its answers in both runs. */

@@ -3,7 +3,7 @@
 // Every node has an [Auditor], which writes the node's events to its history (recorder.go) and serves that history and
 // the node's state to peers (report.go). For a verdict, one node fetches these from all members, bypassing injected
 // faults, and adds the histories of exited processes on its host (collect.go). It then reconstructs the changes that no
-// process recorded (complete.go).
+// process recorded (complete.go). [Measure] reads the same histories from outside the nodes.
 //
 // Start with [Auditor.Verdict] in auditor.go.
 package audit

@@ -80,10 +80,7 @@ func (a *Auditor) fetchReport(ctx context.Context, m cluster.Member, req *wire.T
 }
 
 // addStoredHistories adds the archived histories of processes that aren't in e.States, and updates e.Local and
-// e.Running.
-//
-// The archive may also hold unrelated sessions. This session is the transitive closure of the histories that mention a
-// process in common.
+// e.Running. It leaves out unrelated sessions.
 func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 	if a.Archive == nil {
 		return
@@ -95,30 +92,9 @@ func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 	for _, s := range stored {
 		e.Local[s.Host] = true
 	}
-	rest := slices.DeleteFunc(slices.Clone(stored), func(s history.Stored) bool {
+	into.addRelated(slices.DeleteFunc(slices.Clone(stored), func(s history.Stored) bool {
 		return slices.ContainsFunc(e.States, func(st verdict.NodeState) bool { return st.Host == s.Host })
-	})
-	addMentioned := func(s history.Stored) bool {
-		segments := s.Segments()
-		h, ok := history.Read(segments)
-		if !ok {
-			return false
-		}
-		for p := range mentionedBy(h) {
-			if into.mentions[p] {
-				into.add(s.Host, segments)
-				return true
-			}
-		}
-		return false
-	}
-	for { // iterate to a fixed point: each added history can connect others
-		before := len(rest)
-		rest = slices.DeleteFunc(rest, addMentioned)
-		if len(rest) == before {
-			break
-		}
-	}
+	}))
 	for _, s := range stored {
 		if s.Alive && into.mentions[s.Host] { // even if no member considers it alive
 			e.Running[s.Host] = true
@@ -168,6 +144,32 @@ func (hs *historySet) add(host lot.Host, segments []string) {
 	hs.all = append(hs.all, h)
 	for hs.size() > hs.max {
 		hs.dropOldest()
+	}
+}
+
+// addRelated adds the histories that belong to the set's lot, and removes them from stored. A lot is the transitive
+// closure of the histories that mention a process in common.
+func (hs *historySet) addRelated(stored []history.Stored) (rest []history.Stored) {
+	addMentioned := func(s history.Stored) bool {
+		segments := s.Segments()
+		h, ok := history.Read(segments)
+		if !ok {
+			return false
+		}
+		for p := range mentionedBy(h) {
+			if hs.mentions[p] {
+				hs.add(s.Host, segments)
+				return true
+			}
+		}
+		return false
+	}
+	for { // iterate to a fixed point: each added history can connect others
+		before := len(stored)
+		stored = slices.DeleteFunc(stored, addMentioned)
+		if len(stored) == before {
+			return stored
+		}
 	}
 }
 

@@ -26,7 +26,8 @@ func (a *Auditor) completeHistories(all []history.History, states []verdict.Node
 		h.Damaged = slices.ContainsFunc(changes, func(c lot.Change) bool { return c.Stamp == 0 })
 		addChanges(h, changes)
 	}
-	all = append(all, a.authorHistories(all, states)...)
+	changesOf := func(author lot.Host) []lot.Change { return saved.Changes(a.Ledger, author, 0) }
+	all = append(all, authorHistories(all, states, changesOf)...)
 	slices.SortStableFunc(all, func(a, b history.History) int { return a.Host.Compare(b.Host) })
 	return all
 }
@@ -42,10 +43,10 @@ func addChanges(h *history.History, changes []lot.Change) {
 
 // authorHistories builds a history for each synthetic author of loaded entries.
 //
-// The local replica may be missing an entry, because the vehicle has left or the entry hasn't arrived. The plate then
-// comes from a [history.LoadedEntry] record or another node's state, and the entry has no stamp. Failing that, the change
-// is recorded as [history.Other] or omitted.
-func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeState) []history.History {
+// changesOf may be missing an entry or return a placeholder without a stamp, for example if the vehicle has left. The
+// plate then comes from a [history.LoadedEntry] record or a node's state, and the entry has no stamp. Failing that, the
+// placeholder is recorded, or the change is omitted.
+func authorHistories(all []history.History, states []verdict.NodeState, changesOf func(author lot.Host) []lot.Change) []history.History {
 	authors := make(map[lot.Host]history.History)
 	changes := make(map[lot.Host][]lot.Change)
 	for _, h := range all {
@@ -54,7 +55,7 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 				continue
 			}
 			if l, ok := authors[r.Host]; !ok || r.Real.Before(l.From) {
-				authors[r.Host] = history.History{Host: r.Host, Ledger: a.Kind, From: r.Real, LastSeen: r.Real, LoadedBy: h.Host}
+				authors[r.Host] = history.History{Host: r.Host, Ledger: h.Ledger, From: r.Real, LastSeen: r.Real, LoadedBy: h.Host}
 			}
 		}
 	}
@@ -62,9 +63,9 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 		return nil
 	}
 	for author := range authors {
-		changes[author] = saved.Changes(a.Ledger, author, 0)
+		changes[author] = changesOf(author)
 	}
-	plates := make(map[lot.ChangeID]lot.Plate) // for entries missing from the local replica
+	plates := make(map[lot.ChangeID]lot.Plate) // for entries that changesOf doesn't know
 	findPlates := func(records history.Records) {
 		for _, r := range records.All() {
 			known, isAuthor := changes[r.Host]
@@ -73,7 +74,7 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 				continue
 			}
 			i := id.Seq - 1
-			if i >= uint64(len(known)) || known[i].Kind != lot.Entered {
+			if i >= uint64(len(known)) || known[i].Stamp == 0 {
 				plates[id] = plate
 			}
 		}

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	maxProcesses = 64        // retention limit, shared by all clusters in the directory
+	// MaxProcesses is how many processes' logs a [Dir] retains, counting all clusters that share its directory.
+	MaxProcesses = 64
 	maxTotalSize = 256 << 20 // likewise, in bytes
 	// reservedSpace is the disk space that histories leave free for the nodes' other small files.
 	reservedSpace = 4 << 20
@@ -115,7 +116,7 @@ func (d *Dir) list() (out []segmentFile, err error) {
 	return out, err
 }
 
-// prune enforces maxProcesses and maxTotalSize by deleting the least recently modified segments. Segments in use count
+// prune enforces MaxProcesses and maxTotalSize by deleting the least recently modified segments. Segments in use count
 // towards the limits but are never deleted.
 func (d *Dir) prune() {
 	all, _ := d.list()
@@ -125,7 +126,7 @@ func (d *Dir) prune() {
 	for _, s := range all {
 		processes[s.host] = true
 		size += s.info.Size()
-		if len(processes) <= maxProcesses && size <= maxTotalSize {
+		if len(processes) <= MaxProcesses && size <= maxTotalSize {
 			continue
 		}
 		if f, err := os.OpenFile(s.path, os.O_RDWR|syscall.O_NOFOLLOW, 0); err == nil {

@@ -36,7 +36,7 @@ func TestTheLatestHistoriesAreKept(t *testing.T) {
 		size int64
 		kept int
 	}{
-		{"many", 1000, maxProcesses},
+		{"many", 1000, MaxProcesses},
 		{"large", maxTotalSize / 8, 8},
 	} {
 		t.Run(c.what, func(t *testing.T) {

@@ -325,7 +325,7 @@ func TestOldHistoriesAreRemoved(t *testing.T) {
 	a := NewDir(dir, "g")
 	live, _ := NewLog(a, lot.Host{Node: "live", Incarnation: 1}, "crdt")
 	defer live.Close()
-	for i := range uint64(maxProcesses + 20) {
+	for i := range uint64(MaxProcesses + 20) {
 		l, err := NewLog(a, lot.Host{Node: "dead", Incarnation: i}, "crdt")
 		if err != nil {
 			t.Fatal(err)
@@ -333,7 +333,7 @@ func TestOldHistoriesAreRemoved(t *testing.T) {
 		l.Close()
 	}
 	files, _ := os.ReadDir(dir)
-	if len(files) > maxProcesses+2 {
+	if len(files) > MaxProcesses+2 {
 		t.Errorf("%d files", len(files))
 	}
 	if _, err := os.Stat(a.segmentPath(lot.Host{Node: "live", Incarnation: 1}, 0)); err != nil {

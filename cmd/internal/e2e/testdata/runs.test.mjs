@@ -53,9 +53,8 @@ for (const ledger of ['crdt', 'raft']) {
 
 const FREE_PLAY = { spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
 
-/** Adds a pause and a measurement to a run, and returns what the comparison takes from it. */
+/** Adds a measurement to a run, and returns what the comparison takes from it. */
 function measure(run) {
-  run.advance(run.now + 3 * SECOND);
   const number = run.add({ kind: 'measure' });
   run.advance(LONGEST, () => run.replies.has(number));
   const commands = run.inputs.slice(0, -1).map((input, i) => ({ ...input, reply: run.replies.get(i + 1) }));
@@ -95,7 +94,23 @@ test(`without a fault, the ledgers differ only in their speed (SEED=${seed})`, a
     results.push(measure(run));
   }
   assert.match(describeDifference(...results).sentence,
-    /^The same commands succeeded with both; the slowest answers took .* and \d+ ms with Raft\.$/);
+    /^The same commands succeeded with both; the slowest answers took .* and \d+ms with Raft\.$/);
+});
+
+test(`the summary counts what the table counts, also after all nodes have died (SEED=${seed})`, async () => {
+  const { describeDifference } = await load('difference.js'), results = [];
+  for (const ledger of ['crdt', 'raft']) {
+    const run = await start({ ...FREE_PLAY, ledger, hasDisks: ledger === 'raft' });
+    const commands = [['gary', 'track_entry A 1'], ['larry', 'kill-node'], ['gary', 'kill-node'], ['harry', 'set spaces 9'], ['harry', 'kill-node']];
+    for (const [node, line] of commands) {
+      run.add({ kind: 'command', node, line });
+      run.advance(run.now + 5 * SECOND);
+    }
+    results.push(measure(run));
+  }
+  const { sentence, example } = describeDifference(...results);
+  assert.equal(sentence, 'The same entries and exits succeeded with both; the CRDT lost 4 confirmed changes, and Raft lost nothing.');
+  assert.equal(example.line, 'set spaces 9');
 });
 
 // Users keep links. A file links.json has links that the site of a release has made. Beside each link it has the lesson
