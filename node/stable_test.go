@@ -83,6 +83,6 @@ var _ = []any{
 	func(m node.Member) []any { return []any{m.Name, m.Addr, m.Status} },
 	func(g node.GateState) []any { return []any{g.Gate, g.Owners} },
 	func(c node.Comparison) [][]string { return [][]string{c.Same, c.Differ, c.NoAnswer} },
-	func(e node.Event) []any { return []any{e.Kind, e.Node, e.Plate, e.Gate} },
+	func(e node.Event) []any { return []any{e.Kind, e.Node, e.Plate, e.Parked, e.Gate} },
 	func(r verdict.Report) []any { return []any{r.Outcome, r.Checks[0].Name, r.Checks[0].Worst()} },
 }

@@ -61,11 +61,17 @@ func appendMovement(b []byte, e node.Event) []byte {
 	}
 	b = append(b, e.Plate...)
 	b = append(b, verb...)
-	if e.Gate == 0 {
-		return b
+	if e.Gate != 0 {
+		b = append(b, " by gate "...)
+		b = strconv.AppendInt(b, int64(e.Gate), 10)
 	}
-	b = append(b, " by gate "...)
-	return strconv.AppendInt(b, int64(e.Gate), 10)
+	switch {
+	case e.Kind == node.VehicleLeft && e.Parked:
+		b = append(b, ", but is still parked"...)
+	case e.Kind == node.VehicleCame && !e.Parked:
+		b = append(b, ", but has already left"...)
+	}
+	return b
 }
 
 // appendTime appends t in the format 15:04:05.000. Using AppendFormat would double the cost of renderMovement.
@@ -136,7 +142,7 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 			text:   string(appendMovement(nil, e)),
 			right:  name,
 			kind:   "vehicle_entered",
-			fields: object{by, {"plate", e.Plate}, {"gate", e.Gate}},
+			fields: object{by, {"plate", e.Plate}, {"gate", e.Gate}, {"parked", e.Parked}},
 		}
 	case node.VehicleLeft:
 		return eventDescription{
@@ -144,7 +150,7 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 			text:   string(appendMovement(nil, e)),
 			right:  name,
 			kind:   "vehicle_left",
-			fields: object{by, {"plate", e.Plate}, {"gate", e.Gate}},
+			fields: object{by, {"plate", e.Plate}, {"gate", e.Gate}, {"parked", e.Parked}},
 		}
 	case node.LotOver:
 		return eventDescription{

@@ -19,7 +19,7 @@ func TestEventTextForLog(t *testing.T) {
 
 // renderEvent runs for every change from another node, so it must allocate only the string that it returns.
 func TestAllocationsOfPrintedLine(t *testing.T) {
-	e := node.Event{At: time.Now(), Kind: node.VehicleCame, Plate: "ABC 123", Gate: 1, Node: "gary"}
+	e := node.Event{At: time.Now(), Kind: node.VehicleCame, Parked: true, Plate: "ABC 123", Gate: 1, Node: "gary"}
 	var line string
 	testkit.CheckAllocs(t, 1, 1, func() { line = renderEvent(e, Options{}) })
 	if !strings.Contains(line, "ABC 123 came by gate 1") {
@@ -45,10 +45,12 @@ func TestRenderEvent(t *testing.T) {
 		{node.Event{Kind: node.NodeJoined, Node: "gary", Count: 2}, "+ gary joined                     2 nodes"},
 		{node.Event{Kind: node.NodeLeft, Node: "gary", Count: 1}, "- gary left                       1 node"},
 		{node.Event{Kind: node.NodeFailed, Node: "larry", Reason: "connection refused", Count: 2}, "x larry failed (connection refused)  2 nodes"},
-		{node.Event{Kind: node.VehicleCame, Plate: "2FAST4U", Gate: 3, Node: "gary"}, "> 2FAST4U came by gate 3          gary"},
-		{node.Event{Kind: node.VehicleCame, Plate: "東京", Gate: 3, Node: "gary"}, "> 東京 came by gate 3             gary"},
+		{node.Event{Kind: node.VehicleCame, Parked: true, Plate: "2FAST4U", Gate: 3, Node: "gary"}, "> 2FAST4U came by gate 3          gary"},
+		{node.Event{Kind: node.VehicleCame, Parked: true, Plate: "東京", Gate: 3, Node: "gary"}, "> 東京 came by gate 3             gary"},
 		{node.Event{Kind: node.VehicleLeft, Plate: "ABC 123", Gate: 1, Node: "gary"}, "< ABC 123 left by gate 1          gary"},
 		{node.Event{Kind: node.VehicleLeft, Plate: "ABC 123", Node: "gary"}, "< ABC 123 left                    gary"},
+		{node.Event{Kind: node.VehicleLeft, Parked: true, Plate: "ABC 123", Node: "gary"}, "< ABC 123 left, but is still parked  gary"},
+		{node.Event{Kind: node.VehicleCame, Plate: "A", Gate: 1, Node: "gary"}, "> A came by gate 1, but has already left  gary"},
 		{node.Event{Kind: node.GatesRun, Gates: []lot.GateID{1, 3}, Here: true, Node: "harry", Reason: "larry failed"}, "# gates 1 3 run here (larry failed)"},
 		{node.Event{Kind: node.GatesRun, Gates: []lot.GateID{2, 4}, Node: "gary"}, "# gates 2 4 run on gary"},
 		{node.Event{Kind: node.GatesRun, Gates: []lot.GateID{2}, Node: "gary"}, "# gate 2 runs on gary"},

@@ -20,7 +20,7 @@ import (
 )
 
 func passing(kind node.Kind, by string, i int) node.Event {
-	return node.Event{Kind: kind, Node: by, Plate: lot.Plate(fmt.Sprintf("P%d", i)), Gate: 1}
+	return node.Event{Kind: kind, Node: by, Plate: lot.Plate(fmt.Sprintf("P%d", i)), Parked: kind == node.VehicleCame, Gate: 1}
 }
 
 // A single vehicle event must be printed after 100 ms. A burst must be coalesced into summary lines, delayed by at most
@@ -243,4 +243,17 @@ func TestWatchDoesNotWaitForSlowTerminals(t *testing.T) {
 			break
 		}
 	})
+}
+
+// Scripts can't tell a missing field from one that an older node doesn't know, so "parked" must be there even if false.
+func TestVehicleDocumentsHaveParked(t *testing.T) {
+	for _, kind := range []node.Kind{node.VehicleCame, node.VehicleLeft} {
+		for _, parked := range []bool{false, true} {
+			d := describeEvent(node.Event{Kind: kind, Plate: "A", Parked: parked}, Options{})
+
+			if want := (field{"parked", parked}); !slices.Contains(d.fields, want) {
+				t.Errorf("describing %s: got the fields %v, want %v among them", d.kind, d.fields, want)
+			}
+		}
+	}
 }

@@ -48,7 +48,8 @@ func (s *Store) checkLogged(r lot.Request, at time.Time) (refused int, err error
 func (s *Store) Rebuild(fill func(*crdt.Document)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	discarded := s.doc.Taken()
 	s.doc = crdt.New(s.id, s.logSize)
 	fill(s.doc)
-	s.announceStep(event.Applied{Via: event.State, IsFullState: true, Emptied: true, Seen: s.seenDots})
+	s.announceStep(event.Applied{Via: event.State, IsFullState: true, Emptied: true, Removed: discarded, Seen: s.seenDots})
 }

@@ -17,8 +17,8 @@ const (
 	NodeJoined    Kind = iota + 1 // sets Node, and Count to the number of live nodes
 	NodeLeft                      // sets Node, and Count to the number of live nodes
 	NodeFailed                    // sets Node, Reason, and Count to the number of live nodes
-	VehicleCame                   // sets Node, Plate and Gate
-	VehicleLeft                   // sets Node and Plate, and Gate if the user named a gate
+	VehicleCame                   // sets Node, Plate, Parked and Gate
+	VehicleLeft                   // sets Node, Plate and Parked, and Gate if the user named a gate
 	GatesRun                      // sets Node, Gates, and either Reason or From
 	GatesClosed                   // sets Gates and Reason
 	GatesSplit                    // sets Gates
@@ -42,6 +42,7 @@ type Event struct {
 	From   string // the gates' previous owner, if Node wrongly believed that it had failed
 	Yours  bool   // whether From is this node
 	Plate  lot.Plate
+	Parked bool // whether Plate is in this node's lot afterwards; under crdt, an entry survives a concurrent exit
 	Gate   lot.GateID
 	Gates  []lot.GateID
 	Reason string
@@ -150,7 +151,7 @@ func (f *Feed) publishApplied(a event.Applied) {
 
 // appendChange appends the event for c, unless it is of no interest to users. The caller must hold f.mu.
 func (f *Feed) appendChange(events []Event, c *lot.Change, via event.Mechanism, at time.Time) []Event {
-	e := Event{At: at, Node: c.Host.Node, Here: c.Host == f.bus.Self, Plate: c.Plate, Gate: c.Gate}
+	e := Event{At: at, Node: c.Host.Node, Here: c.Host == f.bus.Self, Plate: c.Plate, Parked: c.Parked, Gate: c.Gate}
 	switch {
 	case c.Overtaken:
 		return events
