@@ -4,12 +4,16 @@ import (
 	"context"
 	"time"
 
+	"parking/gates"
+	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/spans"
+	"parking/lot/wire"
 	"parking/node/consensus"
 	"parking/node/cookie/rotation"
 	"parking/node/core"
 	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
 	"parking/node/lab/fault"
 	"parking/node/lab/inspect"
 	"parking/node/member"
@@ -57,6 +61,31 @@ func (n Internals) LedgerKind() string { return n.cfg.Ledger }
 
 // Digest returns a hash of the local replica. Replicas that have converged have equal digests.
 func (n Internals) Digest() crdt.Digest { return n.core.Replica.Digest() }
+
+// FetchRunningGates asks the named node, which may be this one, which gates it runs. It returns them in ascending order.
+// Like a gate request, the call is subject to injected faults and gives up after [gates.CallTimeout].
+func (n Internals) FetchRunningGates(ctx context.Context, name string) (running []lot.GateID, hasAnswered bool) {
+	if name == n.Name() {
+		return n.core.Controller.Running(), true
+	}
+	link, ok := n.core.Links.Link(name)
+	if !ok {
+		return nil, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, gates.CallTimeout)
+	defer cancel()
+	stream, err := link.Testify(ctx, &wire.TestifyRequest{})
+	if err != nil {
+		return nil, false
+	}
+	err = peer.Consume(stream, func(t *wire.Testimony) error {
+		for _, g := range t.GetState().GetRunning() {
+			running = append(running, lot.GateID(g))
+		}
+		return nil
+	})
+	return running, err == nil
+}
 
 // A Status is a snapshot of a node's state, for diagnostics. Like [Internals], it is not stable.
 type Status struct {

@@ -35,8 +35,8 @@ var awaitCommand = &Command{
 	Args:    "CONDITION [DURATION]",
 	Help:    "wait for a condition",
 	Example: "await members 3 5s",
-	More: "The conditions are: " + conditionsHelp + `. Without a duration, "await" gives up after 10s. Put a plate in ` +
-		"quotes if it looks like a duration.",
+	More: "The conditions are: " + conditionsHelp + `. Plain "await gates" waits until every gate has one owner that answers. ` +
+		`Without a duration, "await" gives up after 10s. Put a plate in quotes if it looks like a duration.`,
 	group:   waitAndRepeat,
 	minArgs: 1,
 	maxArgs: 4,
@@ -96,9 +96,9 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 	isPlate := last > 0 && before[last-1] == "vehicle"
 	// If the condition has a fixed length, the word after it must be a duration. Conditions that end in a plate are left
 	// out, because an extra word there may be the rest of an unquoted plate.
-	wordCounts := map[string]int{"converged": 1, "members": 2, "gates": 3}
+	wordCounts := map[string]int{"converged": 1, "members": 2, "gates": 1}
 	needed := wordCounts[args[0]]
-	if args[0] == "converged" && countsNodes(args) {
+	if needed == 1 && countsNodes(args) {
 		needed = 3
 	}
 	switch {
@@ -107,7 +107,7 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 	case err != nil && last > 0 && last == needed:
 		hint := ""
 		if n, err := strconv.Atoi(word); err == nil && n > 0 && needed == 1 {
-			hint = fmt.Sprintf(`; to count nodes, type "await converged %s"`, Count(n, "node"))
+			hint = fmt.Sprintf(`; to count nodes, type "await %s %s"`, args[0], Count(n, "node"))
 		}
 		return nil, 0, lot.Refuse(lot.Usage, `"await %s" takes a duration such as 5s or 2m after it, not %.40q%s`,
 			strings.Join(before, " "), word, hint)
@@ -144,7 +144,6 @@ func countsNodes(args []string) bool {
 func (c *call) parseCondition(args []string) (condition, error) {
 	operands := map[string]string{
 		"members":    "members N",
-		"gates":      "gates N nodes",
 		"vehicle":    "vehicle PLATE",
 		"no":         "no vehicle PLATE",
 		"no vehicle": "no vehicle PLATE",
@@ -161,6 +160,8 @@ func (c *call) parseCondition(args []string) (condition, error) {
 	case len(args) == 2 && first == "members":
 		want, err := parsePositiveNumber(args[1], "the number of members")
 		return func(context.Context) (bool, string) { return c.checkMembers(want) }, err
+	case text == "gates":
+		return c.checkGatesAnswer, nil
 	case len(args) == 3 && first == "gates" && countsNodes(args):
 		want, err := parsePositiveNumber(args[1], "the number of nodes")
 		return func(context.Context) (bool, string) { return checkGateOwners(c.node.GateStates(), want) }, err
@@ -211,6 +212,28 @@ func (c *call) checkConvergedNodes(ctx context.Context, want int) (holds bool, s
 func (c *call) checkMembers(want int) (holds bool, state string) {
 	alive := membersWith(c.node, member.Alive)
 	return len(alive) == want, fmt.Sprintf("alive: %d (%s)", len(alive), strings.Join(alive, " "))
+}
+
+// checkGatesAnswer reports whether every gate has a single owner that confirms that it runs the gate. This node's view
+// isn't enough, because it lists an owner until the failure detector notices that it is gone.
+func (c *call) checkGatesAnswer(ctx context.Context) (holds bool, state string) {
+	owned := make(map[string][]lot.GateID)
+	for _, g := range c.node.GateStates() {
+		if len(g.Owners) != 1 {
+			return false, fmt.Sprintf("gate %d is %s", g.Gate, g.State())
+		}
+		owned[g.Owners[0]] = append(owned[g.Owners[0]], g.Gate)
+	}
+	for _, name := range slices.Sorted(maps.Keys(owned)) {
+		running, hasAnswered := c.node.FetchRunningGates(ctx, name)
+		switch {
+		case !hasAnswered:
+			return false, fmt.Sprintf("%s owns %s, but has not answered", name, formatGates(owned[name]))
+		case !slices.Equal(running, owned[name]):
+			return false, fmt.Sprintf("%s and %s disagree on which gates %[2]s runs", c.node.Name(), name)
+		}
+	}
+	return true, ""
 }
 
 // checkGateOwners reports whether every gate has a single owner and there are want distinct owners.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node"
 )
 
 func TestAwaitSeparatesConditionAndDuration(t *testing.T) {
@@ -23,6 +24,8 @@ func TestAwaitSeparatesConditionAndDuration(t *testing.T) {
 		`await members 3`:                {"members 3", 10 * time.Second},
 		`await members 3 1m30s`:          {"members 3", 90 * time.Second},
 		`await gates 2 nodes 2s`:         {"gates 2 nodes", 2 * time.Second},
+		`await gates`:                    {"gates", 10 * time.Second},
+		`await gates 5s`:                 {"gates", 5 * time.Second},
 		`await vehicle "2s"`:             {"vehicle 2s", 10 * time.Second},
 		`await vehicle '2s' 3s`:          {"vehicle 2s", 3 * time.Second},
 		`await no vehicle "1h"`:          {"no vehicle 1h", 10 * time.Second},
@@ -51,6 +54,7 @@ func TestAwaitRefusesUnknownConditions(t *testing.T) {
 			`await converged 5`:      `"await converged" takes a duration such as 5s or 2m after it, not "5"; to count nodes, type "await converged 5 nodes"`,
 			`await members 2 1y`:     `"await members 2" takes a duration such as 5s or 2m after it, not "1y"`,
 			`await gates 2 nodes 1y`: `"await gates 2 nodes" takes a duration such as 5s or 2m after it, not "1y"`,
+			`await gates 2`:          `"await gates" takes a duration such as 5s or 2m after it, not "2"; to count nodes, type "await gates 2 nodes"`,
 			`await members 0`:        `the number of members must be 1 or more, not 0`,
 			`await members 5s`:       `the number of members must be a number, not "5s"`,
 			`await members`:          `missing argument: await members N`,
@@ -85,6 +89,7 @@ func TestAwaitTimesOut(t *testing.T) {
 			`await members 2 0s`:              "timed out after 0s waiting for members 2; alive: 1 (larry)",
 			`await vehicle "2s" 10ms`:         "timed out after 10ms waiting for vehicle 2s; 2s is not in the lot on larry",
 			`await gates 1 node 1s # is so`:   "",
+			`await gates`:                     "",
 			`await vehicle X 1s`:              "",
 			`await no vehicle "not there" 1s`: "",
 			`await converged`:                 "",
@@ -195,5 +200,67 @@ func TestAwaitConvergedCountsNodes(t *testing.T) {
 		larry.mustExec("isolate gary") // gary stops answering, but briefly still counts as alive
 		larry.mustFail("await converged 2 nodes 50ms", lot.Timeout,
 			"timed out after 50ms waiting for converged 2 nodes; no answer from gary")
+	})
+}
+
+// Right after an owner is lost, the others still list it. Plain "await gates" must wait for the takeover all the same.
+func TestAwaitGatesOutlastsAStaleView(t *testing.T) {
+	faults := map[string]func(larry, gary *terminal){
+		"crash":       func(larry, _ *terminal) { larry.crash() },
+		"isolation":   func(_, gary *terminal) { gary.mustExec("isolate larry") },
+		"one-way cut": func(_, gary *terminal) { gary.mustExec("link larry>gary cut"); gary.mustExec("link larry>harry cut") },
+	}
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		for name, lose := range faults {
+			t.Run(ledger+"/"+name, func(t *testing.T) {
+				withCluster(t, func(t *testing.T, l *testCluster) {
+					useLedger := func(c *node.Config) { c.Ledger = ledger }
+					larry, gary, harry := l.start("larry", useLedger), l.start("gary", useLedger), l.start("harry", useLedger)
+					AwaitVotes(t.Context(), larry, gary, harry)
+					gary.mustExec("await converged 3 nodes")
+					gary.mustExec("await gates")
+					gary.mustExec("rebalance")
+					gary.mustExec("await gates 3 nodes")
+
+					lose(larry, gary)
+					gary.mustExec("await gates 30s")
+
+					for _, g := range gary.node.GateStates() {
+						if len(g.Owners) != 1 || g.Owners[0] == "larry" {
+							t.Errorf(`after "await gates": gate %d has the owners %q, want gary or harry`, g.Gate, g.Owners)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAwaitGatesReportsASilentOwner(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		l.start("larry")
+		gary := l.start("gary")
+		gary.mustExec("await gates")
+
+		gary.mustExec("isolate larry")
+
+		gary.mustFail("await gates 100ms", lot.Timeout,
+			"timed out after 100ms waiting for gates; larry owns gates 1 2 3 4, but has not answered")
+	})
+}
+
+// An owner that answers may have stopped a gate, as it does during a handover.
+func TestAwaitGatesAsksWhatTheOwnerRuns(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, gary := l.start("larry"), l.start("gary")
+		gary.mustExec("await gates")
+
+		larry.node.Controller.Hold()
+		defer larry.node.Controller.Release()
+		larry.node.Controller.Stop(2)
+
+		gary.mustFail("await gates 1s", lot.Timeout,
+			"timed out after 1s waiting for gates; gary and larry disagree on which gates larry runs")
+		larry.mustFail("await gates 1s", lot.Timeout, "timed out after 1s waiting for gates; gate 2 is orphaned")
 	})
 }

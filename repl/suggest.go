@@ -155,7 +155,7 @@ var suggestCondition = choiceCompleter(
 	choice{"converged", "until all live nodes have the same digest",
 		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until N nodes are alive and have the same lot", nil})}},
 	choice{"members", "until exactly N nodes are alive", []completer{suggestAliveCount}},
-	choice{"gates", "until every gate has one owner and N nodes own gates",
+	choice{"gates", "until every gate has one owner that answers",
 		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until the gates are spread over N nodes", nil})}},
 	choice{"vehicle", "until this node sees a vehicle in the lot", []completer{suggestPlates}},
 	choice{"no", "until a vehicle is gone: await no vehicle PLATE",

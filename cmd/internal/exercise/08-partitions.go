@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"parking/cmd/internal/session"
 	"parking/lot"
@@ -195,7 +196,8 @@ func (l *partitions) checkWaitsForTakeover(r *run, s step) *Unsolved {
 		case t.is("gate"):
 			return t.arg(1) == "move"
 		case t.awaitsGates():
-			return !ownsAll // otherwise "await gates 1 node" already holds
+			countsNodes := strings.HasPrefix(t.arg(2), "node")
+			return !countsNodes || !ownsAll // "await gates 1 node" already holds if the other side owns every gate
 		}
 		return t.is("await") && (t.arg(0) == "converged" || t.arg(0) == "members" && t.arg(1) == "1")
 	}

@@ -31,6 +31,8 @@ func TestCheckCommands(t *testing.T) {
 		"larry> ui\n   raft: error":     accepted,
 		"start moe --ui=:0\nmoe> ui":    accepted,
 		"larry> await gates 2 nodes 1m": accepted,
+		"larry> await gates":            accepted,
+		"larry> await gates 1m":         accepted,
 	} {
 		script, err := Parse("x.park", strings.NewReader("start larry gary\n"+line))
 		if err != nil {

@@ -128,6 +128,16 @@ func TestKeptPartitionOutlivesRestart(t *testing.T) {
 	})
 }
 
+func TestAwaitGatesWaitsForTakeover(t *testing.T) {
+	inTab(t, Setup{}, func(p *page) {
+		p.want("gary> await gates", "ok")
+		p.want("gary> pause larry", "all traffic of larry is cut")
+		p.want("gary> await gates 100ms", "error: but has not answered")
+		p.want("gary> await gates 30s", "ok")
+		p.want("gary> await gates 2 nodes 1ms", "ok")
+	})
+}
+
 func TestNodesEndAndStartAgain(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want(`larry> track_entry "ABC 123" 1`, "99 of 100")
