@@ -17,7 +17,8 @@ var linkCommand = &Command{
 	Args:    "A>B EFFECT...",
 	Help:    "drop or delay messages",
 	Example: "link larry>gary drop 30%",
-	More: "A>B is one direction, and A<>B means both. The effects are: " + effectsHelp + ". You can combine them: link " +
+	More: "A>B is one direction, and A<>B means both. In place of a name, * stands for all current members, and on its own " +
+		"it means every link. The effects are: " + effectsHelp + ". You can combine them: link " +
 		`larry>gary drop 30% delay 200ms jitter 50ms dup 5%. Several faults on one link add up. They last until "heal". ` +
 		keepHelp,
 	group:     causeFaults,
@@ -45,6 +46,16 @@ func injectLinkFault(c *call) (answer, error) {
 	for _, l := range links {
 		all[l] = e
 	}
+	if strings.Contains(args[0], fault.Any) {
+		members, err := c.node.RunningMembers(ctx)
+		if err != nil {
+			return answer{}, err
+		}
+		all = fault.Expand(all, members)
+	}
+	if len(all) == 0 {
+		return answer{}, lot.Refuse(lot.Usage, "%s is the only running node, so it has no links; start another node", c.node.Name())
+	}
 	what := strings.Join(args, " ") + keep
 	// Don't wait for silent members just to word the answer. Without their replies, Faults lists what this node knows.
 	listCtx, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
@@ -54,15 +65,15 @@ func injectLinkFault(c *call) (answer, error) {
 		return answer{}, err
 	}
 	unreached, err := c.node.Inject(ctx, "link "+what, all)
-	if affectsAny(earlier, links) {
+	if affectsAny(earlier, all) {
 		what += "; this adds to earlier faults on the link, which are still active"
 	}
 	return c.answerFault(unreached, err, "%s", what)
 }
 
-func affectsAny(faults []fault.ActiveFault, links []fault.Link) bool {
+func affectsAny(faults []fault.ActiveFault, links map[fault.Link]fault.Effect) bool {
 	for _, f := range faults {
-		for _, l := range links {
+		for l := range links {
 			if _, ok := f.Links[l]; ok {
 				return true
 			}
@@ -71,13 +82,16 @@ func affectsAny(faults []fault.ActiveFault, links []fault.Link) bool {
 	return false
 }
 
-// parseLink parses larry>gary or, for both directions, larry<>gary.
+// parseLink parses larry>gary or, for both directions, larry<>gary. Either name may be *, and * alone is short for *<>*.
 func parseLink(s string) ([]fault.Link, error) {
+	if s == fault.Any {
+		s += "<>" + fault.Any
+	}
 	from, to, both := strings.Cut(s, "<>")
 	if !both {
 		from, to, _ = strings.Cut(s, ">")
 	}
-	if !lot.ValidName(from) || !lot.ValidName(to) {
+	if !fault.ValidEnd(from) || !fault.ValidEnd(to) {
 		return nil, lot.Refuse(lot.Usage, "%.40q is not a link; write larry>gary for one direction, or larry<>gary for both", s)
 	}
 	links := []fault.Link{{From: from, To: to}}

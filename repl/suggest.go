@@ -244,6 +244,9 @@ func suggestHeal(c completionRequest) []candidate {
 // suggestLinkNames suggests "larry>" and "larry<>" for an empty word, and "larry>gary" for the word "larry>".
 func suggestLinkNames(c completionRequest) (out []candidate) {
 	all := suggestKnownNodes(c)
+	if len(all) > 2 { // between two nodes, a wildcard saves nothing
+		all = append(all, candidate{word: fault.Any, description: "all nodes"})
+	}
 	from, _, hasArrow := strings.Cut(c.word, ">")
 	arrow := ">"
 	if one, both := strings.CutSuffix(from, "<"); both {
@@ -253,6 +256,8 @@ func suggestLinkNames(c completionRequest) (out []candidate) {
 	isFromKnown := slices.ContainsFunc(all, func(n candidate) bool { return n.word == from })
 	for _, a := range all {
 		switch {
+		case !hasArrow && a.word == fault.Any:
+			out = append(out, candidate{word: fault.Any, description: "every link"})
 		case !hasArrow && len(all) > 1:
 			out = append(out,
 				candidate{word: a.word + ">", description: "traffic from " + a.word, isPartial: true},

@@ -31,10 +31,10 @@ func (l *failureDetection) findGatesBeforeCut(ctx context.Context, r *run, s ses
 // checkStep enforces the rule that the only faults are the two cuts that silence larry, and watches for
 // the takeover.
 func (l *failureDetection) checkStep(ctx context.Context, r *run, s step) error {
-	from, to, _ := strings.Cut(s.arg(0), ">")
 	isCut := s.is("link") && slices.Equal(s.Args[1:], []string{"cut"})
-	// Splitting the two-way link "larry<>gary" at ">" leaves "larry<".
-	isToLarry := to == "larry" || from == "larry<"
+	// Earlier steps have passed these checks, so an offending link must be this step's.
+	isToLarry := slices.ContainsFunc(r.now.links, func(cut link) bool { return cut.to == "larry" })
+	isFromOthers := slices.ContainsFunc(r.now.links, func(cut link) bool { return cut.from != "larry" })
 	silencesLarry := isCut && isSilenced(r.now) && !isSilenced(s.before)
 	switch {
 	case s.stopsNode():
@@ -46,7 +46,7 @@ func (l *failureDetection) checkStep(ctx context.Context, r *run, s step) error 
 			s.Line, strings.Join(append([]string{s.Name}, s.Args...), " "))
 	case isCut && isToLarry:
 		return unsolved("line %d blocks messages to larry, but only messages from larry may be lost", s.Line)
-	case isCut && from != "larry":
+	case isCut && isFromOthers:
 		return unsolved("the cut on line %d is not needed; use as few cuts as possible", s.Line)
 	case silencesLarry && !l.hadGatesAtCut:
 		missing := unsolved("larry has no gates on line %d, so the others have nothing to take over; "+

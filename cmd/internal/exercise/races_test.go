@@ -144,6 +144,38 @@ func TestTakeoverRightAfterCut(t *testing.T) {
 	}
 }
 
+// Lesson 6 judges a cut by the links that it affects, however they were written.
+func TestCutWithWildcard(t *testing.T) {
+	const (
+		fromLarry = `{"from":"larry","to":"gary","cut":true},{"from":"larry","to":"harry","cut":true}`
+		toLarry   = `{"from":"gary","to":"larry","cut":true}`
+		toGary    = `{"from":"larry","to":"gary","cut":true},{"from":"harry","to":"gary","cut":true}`
+	)
+	for _, test := range []struct{ ends, links, want string }{
+		{"larry>*", fromLarry, "<nil>"},
+		{"*", fromLarry + "," + toLarry, "blocks messages to larry"},
+		{"*>gary", toGary, "is not needed"},
+	} {
+		cut := "gary> link " + test.ends + " cut"
+		f := new(fakeNodes)
+		f.answer = func(command string) string {
+			switch {
+			case command == "larry> gates" && !f.hasSent(cut):
+				return `{"gates":[{"owners":["larry"]}]}`
+			case command == "larry> faults" && f.hasSent(cut) && !f.hasSent("gary> heal"):
+				return `{"faults":[{"links":[` + test.links + `]}]}`
+			}
+			return ""
+		}
+
+		err := f.grade(t, 6, "start larry gary harry", cut, "gary> await gates 2 nodes", "gary> heal")
+
+		if got := fmt.Sprint(err); !strings.Contains(got, test.want) {
+			t.Errorf("grading %q: got %q, want %q", cut, got, test.want)
+		}
+	}
+}
+
 func TestLessonWithoutRules(t *testing.T) {
 	f := &fakeNodes{answer: func(string) string { return "" }}
 

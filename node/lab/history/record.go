@@ -94,7 +94,7 @@ const extensionPrefix = "alive, "
 //	alive, shape ID kind KIND COUNT [keep]   the header; KIND is partition, isolate, pause, link or heal
 //	alive, shape ID side N NAME...           some nodes of side N, counting from 1; for partition, isolate and pause
 //	alive, shape ID link A>B EFFECT...       for link, in that command's syntax; A<>B means both directions
-//	alive, shape ID target NODE              for heal, which may also name A>B or A<>B; no targets means everything
+//	alive, shape ID target NODE              for heal, or A>B or A<>B, where * is any node; no targets means everything
 //
 // The first side of an isolation or pause is its node, and the pause of a local process has no other side. A heal has ID
 // 0, and its shape comes just before its [TypedFault] record. Other records may be interleaved, but other shapes may not.

@@ -78,7 +78,7 @@ func newFault(id uint64, s shape.Shape, running []string) (f *fault, commands []
 	}
 	switch s.Kind {
 	case shape.LinkFault:
-		for _, l := range s.Links {
+		for _, l := range s.ShortLinks(running) {
 			commands = append(commands, "link "+l.String()+keep)
 		}
 	case shape.Pause, shape.Isolation: // pausing a remote node only cuts its links

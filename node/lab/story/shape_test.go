@@ -208,3 +208,21 @@ func TestNodeWithoutHistoryReturns(t *testing.T) {
 		})
 	}
 }
+
+// "*" would also affect a node that the original fault spared, so the story must list the links.
+func TestWildcardThatMissedANode(t *testing.T) {
+	c := newCluster(t)
+	larry := c.start("larry", 0, 100)
+	for _, name := range []string{"gary", "harry", "moe"} {
+		c.start(name, 0, 0)
+	}
+	s := shape.Shape{Kind: shape.LinkFault, Links: []shape.Link{
+		{From: "larry", To: "gary", Words: "cut"},
+		{From: "larry", To: "harry", Words: "cut"},
+	}}
+	for _, r := range append(s.Records(larry.host, 1), history.TypedFault(larry.host, 1, "link larry>* cut")) {
+		larry.add(r)
+	}
+
+	c.wantLine("larry> link larry>gary cut\nlarry> link larry>harry cut")
+}

@@ -183,7 +183,7 @@ func (t *teller) heal(prompt *process, args []string) {
 	}
 	command := "heal"
 	for _, arg := range args {
-		names := strings.FieldsFunc(arg, func(r rune) bool { return r == '<' || r == '>' })
+		names := strings.FieldsFunc(arg, func(r rune) bool { return strings.ContainsRune("<>*", r) })
 		if !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(t.started, name) }) {
 			command += " " + arg
 		}

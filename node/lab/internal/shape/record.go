@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/node/lab/fault"
 	"parking/node/lab/history"
 )
 
@@ -97,7 +98,8 @@ func (s *Shape) addItem(word, args string) bool {
 	case Heal:
 		s.Targets = append(s.Targets, args)
 		l := splitLink(args)
-		return word == "target" && (lot.ValidName(args) || areValidNames(l.From, l.To))
+		isLink := fault.ValidEnd(l.From) && fault.ValidEnd(l.To)
+		return word == "target" && (lot.ValidName(args) || isLink)
 	}
 	number, args, _ := strings.Cut(args, " ")
 	names := strings.Split(args, " ")

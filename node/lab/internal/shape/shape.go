@@ -7,6 +7,7 @@
 package shape
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,7 +37,7 @@ type Shape struct {
 	Kind    Kind
 	Sides   [][]string
 	Links   []Link
-	Targets []string // each is "larry", "larry>gary" or "larry<>gary"
+	Targets []string // each is "larry", "larry>gary" or "larry<>gary"; either end of a link may be "*"
 	IsKept  bool     // it survives restarts
 
 	// The remaining fields say how far a description can be trusted.
@@ -55,6 +56,9 @@ type Link struct {
 
 // String returns the arguments of the "link" command that injects l, such as "larry<>gary drop 30%".
 func (l Link) String() string {
+	if l.From == fault.Any && l.To == fault.Any {
+		return fault.Any + " " + l.Words
+	}
 	arrow := ">"
 	if l.IsTwoWay {
 		arrow = "<>"
@@ -109,6 +113,23 @@ func (s Shape) Among(nodes []string) Shape {
 	return s
 }
 
+// ShortLinks returns a single link with wildcards if that stands for exactly s.Links in a cluster of the given nodes.
+// Otherwise, it returns s.Links.
+func (s Shape) ShortLinks(nodes []string) []Link {
+	if len(s.Links) < 2 {
+		return s.Links
+	}
+	l := s.Links[0]
+	for _, ends := range [][2]string{{fault.Any, fault.Any}, {l.From, fault.Any}, {fault.Any, l.To}} {
+		l.From, l.To = ends[0], ends[1]
+		short := Shape{Links: []Link{l}}
+		if maps.Equal(fault.Expand(short.Effects(), nodes), s.Effects()) {
+			return short.Links
+		}
+	}
+	return s.Links
+}
+
 // WithSide returns s with one more side.
 func (s Shape) WithSide(side []string) Shape {
 	s.Sides = append(slices.Clone(s.Sides), side)
@@ -146,6 +167,11 @@ func Heals(targets []string, from, to string) bool {
 	if len(targets) == 0 {
 		return true
 	}
-	matches := []string{from, to, from + ">" + to, from + "<>" + to, to + "<>" + from}
+	matches := []string{from, to}
+	for _, a := range []string{from, fault.Any} {
+		for _, b := range []string{to, fault.Any} {
+			matches = append(matches, a+">"+b, a+"<>"+b, b+"<>"+a)
+		}
+	}
 	return slices.ContainsFunc(targets, func(target string) bool { return slices.Contains(matches, target) })
 }
