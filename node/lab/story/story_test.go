@@ -650,3 +650,32 @@ larry> read
 larry> verdict
 `)
 }
+
+// A node that is cut off loses its vote, so a leave can shrink the group to two voters. A crash right after the heal then
+// costs the majority, and the story must not count on one.
+func TestLeaveWhileNodeIsCutOff(t *testing.T) {
+	for name, test := range map[string]struct {
+		isCutOff bool
+		want     string
+	}{
+		"all nodes are present": {false, "ann> read"},
+		"a node is cut off":     {true, "ann> read --stale"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.ledger = "raft"
+			ann, ben := c.start("ann", 0, 100), c.start("ben", 0, 0)
+			c.start("cay", 0, 0)
+			dan := c.start("dan", 0, 0)
+			heal := func() {}
+			if test.isCutOff {
+				heal = ben.cut("isolate ann", ann)
+			}
+			ben.ends("left")
+			heal()
+			dan.ends("")
+
+			c.wantLine(test.want)
+		})
+	}
+}

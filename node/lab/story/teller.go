@@ -159,7 +159,7 @@ func (t *teller) end(p *process) {
 	case hasLeft:
 		t.writeStep("stop " + p.Node)
 		t.faults.removeNode(p.Node)
-		if p.dir == "" && p.isAwake() && t.hasQuorum(p.side) && len(p.side.members) > 1 {
+		if t.handsOverVote(p) {
 			delete(t.group, p.Node)
 		}
 	case killer != nil && killer.isAwake():
@@ -174,6 +174,15 @@ func (t *teller) end(p *process) {
 	if len(t.sides) == 0 {
 		t.faults = nil // no node is left to remember them
 	}
+}
+
+// handsOverVote reports whether the group is sure to be as robust after p's leave as one that never included p. If a node
+// is missing, it may have lost its vote, and a script can't await its promotion. The leave then counts as a crash.
+func (t *teller) handsOverVote(p *process) bool {
+	if p.dir != "" || !p.isAwake() {
+		return false
+	}
+	return t.hasQuorum(p.side) && len(p.side.members) > 1 && t.countMissing(p.side) == 0
 }
 
 // startGate writes a "gate N move" if r must have been a manual move. Histories don't record who moved a gate, so that
