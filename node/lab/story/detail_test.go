@@ -261,3 +261,39 @@ func FuzzWrite(f *testing.F) {
 		_, _ = Write(histories, nil)
 	})
 }
+
+// A change is recorded before its command is answered, so the change alone doesn't prove that the command succeeded.
+func TestChangeWithoutAnswer(t *testing.T) {
+	for name, dies := range map[string]bool{"the command is still waiting": false, "its node died": true} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.start("larry", 0, 100)
+			gary := c.start("gary", 0, 0)
+			c.now = c.now.Add(time.Second)
+			gary.change(history.Record{Kind: history.Entered, Plate: "SLOW", Gate: 1})
+			if dies {
+				gary.ends("")
+			}
+
+			c.wantLine("# The next change was made, but no answer has confirmed it.\n" + `? gary> track_entry "SLOW" 1`)
+		})
+	}
+}
+
+// "load" records no answers, so its settings and entries must not look like unfinished commands.
+func TestLoadNeedsNoAnswer(t *testing.T) {
+	c := newCluster(t)
+	larry := c.start("larry", 0, 100)
+	c.now = c.now.Add(time.Second)
+	larry.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "spaces", Value: 7}})
+	loaded := history.History{Host: lot.Host{Node: "moe", Incarnation: 99}, Ledger: "crdt", LoadedBy: larry.host}
+	loaded.Records.Add([]history.Record{{Kind: history.Entered, Real: c.now, First: 1, Plate: "SAVED", Gate: 3}})
+	histories, running := c.evidence()
+
+	story, err := Write(append(histories, loaded), running)
+
+	const want = "\nlarry> set spaces 7\nlarry> track_entry \"SAVED\" 3\n"
+	if !strings.Contains(story, want) {
+		t.Errorf("writing the story of a load: got %v and\n%s\nwant it to contain%s", err, story, want)
+	}
+}

@@ -22,10 +22,11 @@ type record struct {
 	shape *shape.Shape // set for FaultBegan and FaultEnded
 
 	// The remaining fields apply to users' changes.
-	index    int       // its bit in a changeSet
-	saw      changeSet // the changes that its author had already seen
-	isLoaded bool      // it came from a saved lot
-	isRacy   bool      // in a replay, it may fail or have a different effect
+	index      int       // its bit in a changeSet
+	saw        changeSet // the changes that its author had already seen
+	isLoaded   bool      // it came from a saved lot
+	isAnswered bool      // an answer refers to it; if not, its command is still waiting, lost its node or gave up
+	isRacy     bool      // in a replay, it may fail or have a different effect
 }
 
 // isTypedChange reports whether r is a change made by a user rather than by the node itself.

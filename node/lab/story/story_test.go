@@ -240,7 +240,9 @@ gary> heal
 larry> await members 3
 gary> await members 3
 harry> await members 3
-larry> track_entry "LATE 1" 1
+
+# The next change was made, but no answer has confirmed it.
+? larry> track_entry "LATE 1" 1
 ! gary> track_entry "GARY 1" 1
    .code = "full"
 larry> await converged
@@ -329,13 +331,17 @@ func TestMilliseconds(t *testing.T) {
 	c.wantStory(`
 start larry gary
 gary> await members 2
-gary> track_entry "ABC 123" 2
+
+# The next change was made, but no answer has confirmed it.
+? gary> track_entry "ABC 123" 2
 larry> await members 2
 
 # Timing can decide what the next command does, because that depends on the changes that have reached larry.
 ? larry> track_entry "ABC 123" 1
 larry> await converged
-larry> track_entry "LOST 1" 1
+
+# The next change was made, but no answer has confirmed it.
+? larry> track_entry "LOST 1" 1
 larry> await converged
 
 # Timing can decide the answer to gary> track_exit "ABC 123", which was "absent". The story leaves the command out.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/node/lab/history"
 )
 
 // maxListed is the most vehicles that the final check lists by plate. Beyond that, it checks only the count.
@@ -56,6 +57,9 @@ func (t *teller) tellChange(r *record) {
 		}
 		t.writeDoubt("can decide what the next command does, because that depends on the changes that have reached %s.", p.Node)
 		t.writeStep(mayFail + r.step())
+	case !r.isAnswered && !t.isPartOfLoad(r):
+		t.beginParagraph("The next change was made, but no answer has confirmed it.")
+		t.writeStep(mayFail + r.step())
 	case r.Code == lot.Unknown && lacksNodes:
 		t.writeStep(mustFail+r.step(), refusal(r.Code))
 	case r.Code != "" || lacksNodes || mayLoseAcks:
@@ -68,6 +72,18 @@ func (t *teller) tellChange(r *record) {
 	p.certain.add(r)
 	p.possible.add(r)
 	t.propagate()
+}
+
+// isPartOfLoad reports whether the change r is a loaded entry, or one of the settings that "load" writes just before.
+// Histories have no answers for those.
+func (t *teller) isPartOfLoad(r *record) bool {
+	for _, c := range t.timeline[slices.Index(t.timeline, r):] {
+		mayPrecedeLoad := c.Kind == history.Set && !c.isAnswered
+		if c.by == r.by && c.isTypedChange() && !mayPrecedeLoad {
+			return c.isLoaded
+		}
+	}
+	return false
 }
 
 // tellFailure writes a command that failed. Unless every replay fails the same way, it writes only a comment, since the

@@ -91,6 +91,7 @@ func (m changeIndex) attributeChanges(p *process) error {
 			}
 			if r.Kind == history.Answered {
 				c.by = p
+				c.isAnswered = true
 				c.Text = r.Text
 				c.Code = r.Code
 				c.Need = r.Need
