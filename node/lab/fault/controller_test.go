@@ -114,7 +114,8 @@ func TestHealFaultsResumesFirst(t *testing.T) {
 		healed, err := larry.HealFaults(t.Context(), fault.Selection{All: true})
 
 		l.wantNoError(err)
-		l.want("result of healing", fmt.Sprintf("%+v", healed), "{Links:[gary>larry larry>gary] Unreached:[] Resumed:[gary] Clocks:[gary]}")
+		l.want("result of healing", fmt.Sprintf("%+v", healed),
+			"{Links:[gary>larry larry>gary] Unreached:[] Down:[] Unseen:[] Resumed:[gary] Clocks:[gary]}")
 	})
 }
 
