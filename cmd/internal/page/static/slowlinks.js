@@ -15,10 +15,16 @@ export function isSlow({ history }, { from, to, start }) {
     fault.from <= start && start < fault.to && findLink(fault, from, to)?.delay);
 }
 
+/** @type {(delay: number) => string} */
+const formatDelay = delay => delay < 1000 ? `+${delay}ms` : `+${Math.round(delay) / 1000}s`;
+
 /** @type {(link: Link) => string} */
-function describeDelay({ from, to, both, delay = 0 }) {
-  const duration = delay < 1000 ? `${delay}ms` : `${Math.round(delay) / 1000}s`;
-  return `${from} ${both ? '↔' : '→'} ${to} +${duration}`;
+const describeDelay = ({ from, to, both, delay = 0 }) => `${from} ${both ? '↔' : '→'} ${to} ${formatDelay(delay)}`;
+
+/** @type {(links: Link[]) => string | undefined} Sums up several links with the same delay. Like "heal", it counts each direction. */
+export function summarizeDelays(links) {
+  if (links.length < 2 || links.some(link => link.delay !== links[0].delay)) return undefined;
+  return `${links.length + links.filter(link => link.both).length} links ${formatDelay(links[0].delay ?? 0)}`;
 }
 
 /**
@@ -30,14 +36,18 @@ export function drawSlowLinks(diagram, cuts) {
   /** @type {Map<number, string[]>} the delays in force, by the height of their line */
   const active = new Map();
   for (const { period: fault, left, right } of diagram.periods(diagram.history.allFaults)) {
+    const summary = summarizeDelays(fault.links), drawn = new Set();
     for (const link of fault.links) {
       const from = rows.get(link.from), to = rows.get(link.to);
       if (!link.delay || !from || !to || from.index === to.index) continue;
       const [above, below] = view.rows.slice(from.index < to.index ? to.index - 1 : to.index);
       const y = (above.top + above.height + below.top) / 2;
+      if (summary && drawn.has(y)) continue;
+      drawn.add(y);
       targets.addArea('fault', fault, left, y - 8, right, y + 8);
       pen.line(left, y, right, y, { colour: style.colour, width: 4, dash: [2, 5] });
-      if (fault.to > view.position && view.density !== 'slim') active.set(y, [...active.get(y) ?? [], describeDelay(link)]);
+      const label = summary ?? describeDelay(link);
+      if (fault.to > view.position && view.density !== 'slim') active.set(y, [...active.get(y) ?? [], label]);
     }
   }
   // A label goes between the cards, clear of the arrows, unless a cut's label is there.

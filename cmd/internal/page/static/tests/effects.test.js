@@ -1,5 +1,5 @@
 import test from 'node:test';
-import { isSlow } from '../slowlinks.js';
+import { isSlow, summarizeDelays } from '../slowlinks.js';
 import { Cluster, equal } from './cluster.js';
 
 test('effects: a link is slow if the fault delays it, whatever the description says', () => {
@@ -23,4 +23,12 @@ test('effects: only a kept cut is said to survive restarts', () => {
 
     equal(c.history.headlines.at(x).more.includes('survives restarts'), keep, `whether "${what}" survives restarts`);
   }
+});
+
+test('effects: several links with the same delay share one label', () => {
+  const ab = { from: 'a', to: 'b', both: true, delay: 40 }, ac = { from: 'a', to: 'c', delay: 40 };
+
+  equal(summarizeDelays([ab, ac]), '3 links +40ms', 'the summary of equal delays');
+  equal(summarizeDelays([ab]), undefined, 'the summary of one link');
+  equal(summarizeDelays([ab, { ...ac, delay: 5 }]), undefined, 'the summary of different delays');
 });
