@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -18,6 +19,8 @@ import (
 
 	"parking/cmd/internal/bench"
 	"parking/cmd/internal/host"
+	"parking/cmd/internal/process"
+	"parking/node"
 	"parking/repl"
 	"parking/repl/console"
 	"parking/repl/settings"
@@ -193,7 +196,20 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 		return err
 	}
 	b.Versus, err = splitFlags("versus", b.versusFlags)
+	b.HasRaft = selectsRaft(b.Flags) || selectsRaft(slices.Concat(b.Flags, b.Versus))
 	return err
+}
+
+// selectsRaft reports whether a node's flags, or their --config file, select the Raft ledger. Invalid flags are left for
+// the node to report.
+func selectsRaft(args []string) bool {
+	s := newSettings(make(settings.Sources))
+	flags := pflag.NewFlagSet("node", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	s.AddNodeFlags(flags)
+	_ = flags.Parse(args)
+	_ = s.Load(flags, process.InheritedEnv(s.Env))
+	return s.Ledger == node.RaftLedger
 }
 
 // splitFlags splits and validates node flags such as "--push fanout". name is the bench flag to blame in errors.

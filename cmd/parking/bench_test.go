@@ -133,3 +133,39 @@ func TestBenchCommandsInDocs(t *testing.T) {
 		t.Errorf("the documentation has only %d commands", seen)
 	}
 }
+
+// bench must see the ledger that its nodes will use, however it is selected.
+func TestBenchFindsRaft(t *testing.T) {
+	t.Setenv("PARKING_LEDGER", "raft") // the nodes don't inherit it
+	config := filepath.Join(t.TempDir(), "lot.yaml")
+	if err := os.WriteFile(config, []byte("ledger: raft\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		args []string
+		want bool
+	}{
+		{nil, false},
+		{[]string{"--node-flag", "--spaces 5 --ledger=raft"}, true},
+		{[]string{"--node-flag", "--ledger raft", "--node-flag", "--ledger crdt"}, false},
+		{[]string{"--versus", "--ledger raft"}, true},
+		{[]string{"--node-flag", "--ledger raft", "--versus", "--ledger crdt"}, true},
+		{[]string{"--node-flag", shellquote.Join("--config", config)}, true},
+		{[]string{"--node-flag", shellquote.Join("--ledger", "crdt", "--config", config)}, false},
+	} {
+		b := new(benchmark)
+		flags := pflag.NewFlagSet("bench", pflag.ContinueOnError)
+		b.addFlags(flags)
+		if err := flags.Parse(test.args); err != nil {
+			t.Fatal(err)
+		}
+
+		if err := b.configure(flags, nil); err != nil {
+			t.Fatalf("configuring %q: unexpected error: %v", test.args, err)
+		}
+
+		if b.HasRaft != test.want {
+			t.Errorf("configuring %q: HasRaft = %v, want %v", test.args, b.HasRaft, test.want)
+		}
+	}
+}

@@ -39,6 +39,7 @@ type Config struct {
 	Process process.Config    // how to start nodes
 	Flags   []string          // extra flags for every node
 	Versus  []string          // flags for an A/B comparison, added in half of the runs
+	HasRaft bool              // whether Flags or Versus select the Raft ledger
 	Targets []rundir.LiveNode // local nodes of a cluster to attach to; if empty, Run starts its own
 
 	CleanupContext context.Context // if non-nil, cancelling it aborts the removal of bench's vehicles from Targets
@@ -72,6 +73,14 @@ const maxSize = 50_000_000
 
 func (c *Config) usesRunningCluster() bool { return len(c.Targets) > 0 }
 
+// minFaultTolerant is the smallest Raft group that stays available without one of its nodes.
+const minFaultTolerant = 3
+
+// losesQuorum reports whether w would wait in vain for a Raft group that has no majority left.
+func (c *Config) losesQuorum(w workload) bool {
+	return c.HasRaft && w.losesNode && slices.Min(c.Nodes) < minFaultTolerant
+}
+
 // entryCount returns the number of operations in an open-loop run.
 func (c *Config) entryCount() int { return int(float64(c.Rate) * c.Duration.Seconds()) }
 
@@ -86,6 +95,9 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("%s starts and stops its own nodes, so it can't measure a running cluster; remove --attach", name)
 		case c.usesRunningCluster() && len(c.Targets) < w.minNodes:
 			return fmt.Errorf("%s needs %d of the cluster's nodes on this machine, but found only %d", name, w.minNodes, len(c.Targets))
+		case c.losesQuorum(*w):
+			return fmt.Errorf("%s needs %d nodes under Raft, because a majority must survive the loss of one; pass --nodes %[2]d or more",
+				name, minFaultTolerant)
 		case !c.usesRunningCluster() && slices.Min(c.Nodes) < w.minNodes:
 			return fmt.Errorf("%s needs %d nodes; pass --nodes %d or more", name, w.minNodes, w.minNodes)
 		}
@@ -111,6 +123,8 @@ func (c *Config) Validate() error {
 	}
 	isSweep := len(c.Nodes) > 1 || len(c.Sizes) > 1
 	switch {
+	case c.HasRaft && slices.Min(c.Nodes) == 1:
+		return errors.New("a single node can't be measured under Raft, because the lot opens only once 2 nodes run; pass --nodes 2 or more")
 	case len(c.Versus) > 0 && isSweep:
 		return errors.New("--versus can't be combined with a list of --nodes or --size values; pass one number for each")
 	case len(c.Sizes) > 0 && slices.Max(c.Sizes) > maxSize:
@@ -132,6 +146,7 @@ type workload struct {
 	minNodes        int
 	size            int  // default number of vehicles to preload; if 0, Config.Sizes is ignored
 	needsOwnCluster bool // starts or breaks nodes, which rules out --attach
+	losesNode       bool // writes to the lot while one node is dead or paused
 	startsAllNodes  bool // is handed an empty cluster
 	optional        bool // runs only if selected by name
 
@@ -176,6 +191,7 @@ var workloads = []workload{
 		load:            "{times}",
 		minNodes:        2,
 		needsOwnCluster: true,
+		losesNode:       true,
 		run:             (*trial).failover,
 	},
 	{
@@ -199,6 +215,7 @@ var workloads = []workload{
 		load:            "{rate} entries per second for {duration}, twice",
 		minNodes:        3,
 		needsOwnCluster: true,
+		losesNode:       true,
 		optional:        true,
 		run:             (*trial).freeze,
 	},
@@ -273,6 +290,6 @@ func (c *Config) selectedWorkloads() (selected []workload) {
 		if w.needsOwnCluster && c.usesRunningCluster() {
 			return true
 		}
-		return w.optional || slices.Min(c.Nodes) < w.minNodes
+		return w.optional || slices.Min(c.Nodes) < w.minNodes || c.losesQuorum(w)
 	})
 }

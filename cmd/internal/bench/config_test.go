@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,5 +35,52 @@ func TestValidate(t *testing.T) {
 	c := DefaultConfig()
 	if err := c.Validate(); err != nil {
 		t.Error(err)
+	}
+}
+
+// A workload that a Raft group can't finish must be refused if the user named it, and skipped otherwise.
+func TestRaftNeedsAMajority(t *testing.T) {
+	const needsThree = "failover needs 3 nodes under Raft"
+	const needsTwo = "a single node can't be measured under Raft"
+	for _, test := range []struct {
+		workloads     []string
+		nodes         []int
+		hasRaft       bool
+		wantErr       string
+		wantsFailover bool
+	}{
+		{workloads: []string{"failover"}, nodes: []int{2}, hasRaft: true, wantErr: needsThree},
+		{workloads: []string{"failover"}, nodes: []int{1}, hasRaft: true, wantErr: needsThree},
+		{workloads: []string{"idle", "failover"}, nodes: []int{5, 2}, hasRaft: true, wantErr: needsThree},
+		{workloads: []string{"catch-up"}, nodes: []int{3, 1}, hasRaft: true, wantErr: needsTwo},
+		{nodes: []int{1}, hasRaft: true, wantErr: needsTwo},
+		{nodes: []int{2}, hasRaft: true},
+		{workloads: []string{"mend", "start", "catch-up"}, nodes: []int{2}, hasRaft: true},
+		{nodes: []int{3}, hasRaft: true, wantsFailover: true},
+		{workloads: []string{"failover"}, nodes: []int{2}, wantsFailover: true},
+		{nodes: []int{1}},
+	} {
+		t.Run(fmt.Sprint(test.workloads, test.nodes, test.hasRaft), func(t *testing.T) {
+			c := DefaultConfig()
+			c.Workloads = test.workloads
+			c.Nodes = test.nodes
+			c.HasRaft = test.hasRaft
+
+			err := c.Validate()
+
+			if test.wantErr != "" {
+				if !strings.HasPrefix(fmt.Sprint(err), test.wantErr) {
+					t.Errorf("validating: got %v, want an error that starts with %q", err, test.wantErr)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatalf("validating: got %v, want no error", err)
+			}
+			got := slices.ContainsFunc(c.selectedWorkloads(), func(w workload) bool { return w.name == "failover" })
+			if got != test.wantsFailover {
+				t.Errorf("selecting workloads: failover is included = %v, want %v", got, test.wantsFailover)
+			}
+		})
 	}
 }

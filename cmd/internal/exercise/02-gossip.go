@@ -41,6 +41,7 @@ func awaitDetour(ctx context.Context, r *run, plate string) error {
 	if r.succeeds(ctx, "gary", "await vehicle %q", plate) {
 		return nil
 	}
+	r.forgetExpiredPauses(ctx) // that wait took ten seconds
 	isDetour := func(via string) bool { return !r.now.isCut("larry", via) && !r.now.isCut(via, "gary") }
 	const problem = "a vehicle recorded on larry never reaches gary"
 	if r.ledger == node.RaftLedger && slices.ContainsFunc(r.now.awake(), isDetour) {

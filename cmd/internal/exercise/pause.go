@@ -38,6 +38,19 @@ func (r *run) forgetEndedPauses(ctx context.Context) {
 	}
 }
 
+// forgetExpiredPauses calls forgetEndedPauses once a timed pause may be over. Asking sooner would use up the pause, because
+// "faults" is slow while a node is paused.
+func (r *run) forgetExpiredPauses(ctx context.Context) {
+	for name := range r.now.paused {
+		pause := r.steps[r.lastStep(func(s step) bool { return s.is("pause") && s.arg(0) == name })]
+		duration, err := time.ParseDuration(pause.arg(1))
+		if err == nil && time.Since(pause.began) >= duration {
+			r.forgetEndedPauses(ctx)
+			return
+		}
+	}
+}
+
 // awaitSelfPause waits until a node that paused itself has stopped. It answers first, so the next steps would race
 // against the pause.
 func (r *run) awaitSelfPause(ctx context.Context, name string) {

@@ -3,10 +3,13 @@ package exercise
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"parking/cmd/internal/session"
 	"parking/node"
@@ -183,5 +186,62 @@ func TestLessonWithoutRules(t *testing.T) {
 
 	if want := "lesson 99 has no grading rules"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("grading an answer to a new lesson: got %v, want an error containing %q", err, want)
+	}
+}
+
+// Nothing in a session marks the end of a timed pause, so each grader must notice it by itself.
+func TestExpiredPauseIsOver(t *testing.T) {
+	for _, test := range []struct {
+		name    string
+		lesson  int
+		session []string
+		want    string // part of the grade
+	}{
+		{
+			name:    "harry relays the exit",
+			lesson:  1,
+			session: []string{"larry> link larry>gary cut", "larry> pause harry 1s", `larry> track_exit "ABC 123"`, "larry> read"},
+			want:    "the exit on line 4 can reach gary",
+		},
+		{
+			name:    "gary pulls from harry",
+			lesson:  2,
+			session: []string{"larry> link larry>gary cut", "larry> pause harry 1s"},
+			want:    "<nil>",
+		},
+		{
+			name:    "gary gets the entry before larry dies",
+			lesson:  9,
+			session: []string{"larry> pause gary 1s", "larry> track_entry CAR 1", "larry> read", "kill larry"},
+			want:    "the entry on line 3 can reach gary",
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := new(fakeNodes)
+				f.answer = func(command string) string {
+					switch command {
+					case "larry> read":
+						time.Sleep(2 * time.Second)
+					case `gary> await vehicle "DETOUR 1"`:
+						time.Sleep(10 * time.Second)
+						return `{"error":"timed out"}`
+					case "gary> members":
+						return `{"members":[{"name":"harry"}]}`
+					case "larry> faults":
+						if f.hasSent("larry> link larry>gary cut") {
+							return `{"faults":[{"links":[{"from":"larry","to":"gary","cut":true}]}]}`
+						}
+					}
+					return ""
+				}
+
+				err := f.grade(t, test.lesson, append([]string{"start larry gary harry"}, test.session...)...)
+
+				if !strings.Contains(fmt.Sprint(err), test.want) {
+					t.Errorf("grading %q: got %v, want %s", test.session, err, test.want)
+				}
+			})
+		})
 	}
 }

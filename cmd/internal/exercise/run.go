@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/tidwall/gjson"
@@ -68,7 +69,8 @@ func (r *run) Begin(nodes session.Nodes, ledger string) {
 
 // BeforeStep implements session.Observer.
 func (r *run) BeforeStep(ctx context.Context, s session.Step) {
-	r.current = step{Step: s, before: r.now}
+	r.forgetExpiredPauses(ctx)
+	r.current = step{Step: s, before: r.now, began: time.Now()}
 	if r.current.stopsNode() && len(r.now.awake()) == 1 {
 		r.forgetEndedPauses(ctx) // there may be nobody to ask afterwards
 	}
@@ -96,6 +98,7 @@ func (r *run) AfterStep(ctx context.Context, _ session.Step, refusal lot.Code) e
 
 // End implements session.Observer.
 func (r *run) End(ctx context.Context) error {
+	r.forgetExpiredPauses(ctx)
 	if r.rules.checkEnd != nil {
 		if err := r.rules.checkEnd(ctx, r); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parking/cmd/internal/session"
 	"parking/lot"
@@ -14,6 +15,7 @@ type step struct {
 	session.Step
 	refusal lot.Code // the command's error code, or empty on success
 	before  network  // state when the step began
+	began   time.Time
 
 	typed, answer string // as shown to the student
 }

@@ -58,8 +58,7 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 		logPath: log.Name(),
 		exited:  make(chan struct{}),
 	}
-	env := slices.DeleteFunc(slices.Clone(g.cfg.Env), func(v string) bool { return strings.HasPrefix(v, "PARKING_") })
-	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off", "XDG_STATE_HOME="+g.dir)
+	n.cmd.Env = append(InheritedEnv(g.cfg.Env), "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off", "XDG_STATE_HOME="+g.dir)
 	if g.cfg.Ledger != "" {
 		n.cmd.Env = append(n.cmd.Env, "PARKING_LEDGER="+g.cfg.Ledger)
 	}
@@ -254,4 +253,9 @@ func (n *Node) Signal(s syscall.Signal) error {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return nil
+}
+
+// InheritedEnv returns the part of env that a group's nodes inherit, which is everything but parking's own variables.
+func InheritedEnv(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, "PARKING_") })
 }
