@@ -3,6 +3,7 @@ package tab
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"html"
 	"os"
 	"path/filepath"
@@ -29,6 +30,7 @@ type reported struct {
 	Figures                                               [][2]string
 	Slide                                                 *watch.Slide
 	Code                                                  lot.Code
+	Effects                                               struct{ Links []struct{ From, To string } }
 	Values                                                map[string]float64
 }
 
@@ -248,6 +250,28 @@ func TestFaults(t *testing.T) {
 		p.want("gary> restart moe", `error: "moe" has never run here`)
 		p.want("moe> read", "error: unknown node moe; running nodes: larry gary harry")
 	})
+}
+
+func TestPageLearnsOfAPartlyHealedDelay(t *testing.T) {
+	for line, want := range map[string]string{
+		"heal larry":       "[{gary harry}]",
+		"heal larry<>gary": "[{gary harry} {harry larry}]",
+		"restart larry":    "[{gary harry}]",
+	} {
+		t.Run(line, func(t *testing.T) {
+			inTab(t, Setup{}, func(p *page) {
+				p.want("larry> link * delay 20ms", "ok")
+
+				p.want("larry> "+line, "ok")
+				time.Sleep(5 * time.Second)
+
+				reports := p.find(func(e reported) bool { return e.Kind == "fault" })
+				if got := fmt.Sprint(reports[len(reports)-1].Effects.Links); got != want {
+					p.t.Errorf("after %q, the page's last report has the links %s, want %s", line, got, want)
+				}
+			})
+		})
+	}
 }
 
 func TestExercises(t *testing.T) {

@@ -84,20 +84,15 @@ func (t *teller) propagate() {
 
 // hasQuorum reports whether s is sure to have a quorum, even if all the nodes that it is missing are voters.
 func (t *teller) hasQuorum(s *side) bool {
-	voters := min(len(t.group), maxVoters)
-	tolerated := (voters - 1) / 2
-	return s.isHealthy() && voters > 0 && t.countMissing(s) <= tolerated
-}
-
-// countMissing returns how many of the possible voters aren't on s.
-func (t *teller) countMissing(s *side) int {
 	missing := len(t.group)
 	for _, p := range s.members {
 		if p.isAdmitted {
 			missing--
 		}
 	}
-	return missing
+	voters := min(len(t.group), maxVoters)
+	tolerated := (voters - 1) / 2
+	return s.isHealthy() && voters > 0 && missing <= tolerated
 }
 
 // isAvailable reports whether p can serve a request in every replay. atGate means that the request goes through a gate.

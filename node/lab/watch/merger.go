@@ -36,7 +36,7 @@ type merger struct {
 	checkpoints         []*checkpoint     // at most two; the log starts at the first
 	made                map[string]Millis // when recent changes were made, by dot
 	lost                map[string]bool   // pushes blocked by a fault, keyed by "dot>receiver"
-	faults              map[FaultID]int   // number of links that each fault still cuts, or faultIsOver
+	faults              map[FaultID]int   // number of links that each fault still affects, or faultIsOver
 }
 
 const faultIsOver = -1
@@ -173,27 +173,27 @@ func (m *merger) annotate(e *Event) (isNew bool) {
 			return m.faults[f.ID] == faultIsOver // the sender hasn't heard yet
 		})
 		for _, f := range e.Faults {
-			m.recordFault(f.ID, len(f.Cut))
+			m.recordFault(f.ID, countLinks(f.Cut, f.Effects))
 		}
 	case KindFault:
 		if !*e.On {
 			return m.recordFault(e.ID, faultIsOver)
 		}
-		return m.recordFault(e.ID, len(e.Cut))
+		return m.recordFault(e.ID, countLinks(e.Cut, e.Effects))
 	}
 	return true
 }
 
 // recordFault deduplicates the nodes' reports of a fault. Faults only ever shrink, so a repeat report is new only if it
-// cuts fewer links or ends the fault.
-func (m *merger) recordFault(id FaultID, cut int) (isNew bool) {
-	if known, ok := m.faults[id]; ok && cut >= known {
+// affects fewer links or ends the fault.
+func (m *merger) recordFault(id FaultID, links int) (isNew bool) {
+	if known, ok := m.faults[id]; ok && links >= known {
 		return false
 	}
 	if len(m.faults) >= maxFaults {
 		clear(m.faults)
 	}
-	m.faults[id] = cut
+	m.faults[id] = links
 	return true
 }
 

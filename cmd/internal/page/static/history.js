@@ -8,6 +8,7 @@ import { Consensus } from './consensus.js';
 import { Headlines } from './headlines.js';
 import { Hidden } from './hidden.js';
 import { findRoute } from './routes.js';
+import { countLinks } from './slowlinks.js';
 import { isFromUser } from './spread.js';
 import { choiceOf } from './subjects/index.js';
 import { findTakeovers, isResuming, recordGates } from './takeovers.js';
@@ -181,7 +182,8 @@ export class History {
       // A paused process is a state of its node, and no fault of the network.
       if (pauses && this.node(pauses).now.state === 'unheard') this.addNode(pauses).set(x, { state: 'paused' });
       // A heal can end a part of a fault.
-      if (!pauses && (!known || links.length < known.cut.size)) this.fault({ kind: 'fault', id, on: true, what, cut: links, effects }, x);
+      const hasShrunk = known && (links.length < known.cut.size || countLinks(effects?.links) < countLinks(known.links));
+      if (!pauses && (!known || hasShrunk)) this.fault({ kind: 'fault', id, on: true, what, cut: links, effects }, x);
     }
   }
 

@@ -21,10 +21,13 @@ const formatDelay = delay => delay < 1000 ? `+${delay}ms` : `+${Math.round(delay
 /** @type {(link: Link) => string} */
 const describeDelay = ({ from, to, both, delay = 0 }) => `${from} ${both ? '↔' : '→'} ${to} ${formatDelay(delay)}`;
 
-/** @type {(links: Link[]) => string | undefined} Sums up several links with the same delay. Like "heal", it counts each direction. */
+/** @type {(links?: Link[]) => number} Like "heal", it counts each direction. */
+export const countLinks = (links = []) => links.length + links.filter(link => link.both).length;
+
+/** @type {(links: Link[]) => string | undefined} Sums up several links with the same delay. */
 export function summarizeDelays(links) {
   if (links.length < 2 || links.some(link => link.delay !== links[0].delay)) return undefined;
-  return `${links.length + links.filter(link => link.both).length} links ${formatDelay(links[0].delay ?? 0)}`;
+  return `${countLinks(links)} links ${formatDelay(links[0].delay ?? 0)}`;
 }
 
 /**

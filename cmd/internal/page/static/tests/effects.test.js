@@ -32,3 +32,12 @@ test('effects: several links with the same delay share one label', () => {
   equal(summarizeDelays([ab]), undefined, 'the summary of one link');
   equal(summarizeDelays([ab, { ...ac, delay: 5 }]), undefined, 'the summary of different delays');
 });
+
+test('effects: a snapshot can end a part of a delay', () => {
+  const c = new Cluster(['a', 'b', 'c']), ab = { from: 'a', to: 'b', both: true, delay: 40 }, bc = { ...ab, from: 'b', to: 'c' };
+  c.add({ kind: 'fault', id: '1', on: true, what: 'link * delay 40ms', effects: { links: [ab, bc] } });
+
+  c.add({ kind: 'snapshot', part: true, nodes: [], faults: [{ id: '1', what: 'link b<>c delay 40ms', cut: [], effects: { links: [bc] } }] });
+
+  equal(c.history.faults.get('1').links, [bc], 'the slow links after the snapshot');
+});
