@@ -275,7 +275,7 @@ func TestChangeWithoutAnswer(t *testing.T) {
 				gary.ends("")
 			}
 
-			c.wantLine("# The next change was made, but no answer has confirmed it.\n" + `? gary> track_entry "SLOW" 1`)
+			c.wantLine("# The next change took effect, but no answer to it is on record.\n" + `? gary> track_entry "SLOW" 1`)
 		})
 	}
 }
@@ -283,17 +283,19 @@ func TestChangeWithoutAnswer(t *testing.T) {
 // "load" records no answers, so its settings and entries must not look like unfinished commands.
 func TestLoadNeedsNoAnswer(t *testing.T) {
 	c := newCluster(t)
-	larry := c.start("larry", 0, 100)
+	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
 	c.now = c.now.Add(time.Second)
-	larry.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "spaces", Value: 7}})
+	gary.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "spaces", Value: 7}})
+	c.now = c.now.Add(time.Millisecond) // another node, such as Raft's leader, may see the entries first
 	loaded := history.History{Host: lot.Host{Node: "moe", Incarnation: 99}, Ledger: "crdt", LoadedBy: larry.host}
 	loaded.Records.Add([]history.Record{{Kind: history.Entered, Real: c.now, First: 1, Plate: "SAVED", Gate: 3}})
 	histories, running := c.evidence()
 
 	story, err := Write(append(histories, loaded), running)
 
-	const want = "\nlarry> set spaces 7\nlarry> track_entry \"SAVED\" 3\n"
-	if !strings.Contains(story, want) {
-		t.Errorf("writing the story of a load: got %v and\n%s\nwant it to contain%s", err, story, want)
+	for _, want := range []string{"\ngary> set spaces 7\n", "\nlarry> track_entry \"SAVED\" 3\n"} {
+		if !strings.Contains(story, want) {
+			t.Errorf("writing the story of a load: got %v and\n%s\nwant it to contain%s", err, story, want)
+		}
 	}
 }

@@ -241,7 +241,7 @@ larry> await members 3
 gary> await members 3
 harry> await members 3
 
-# The next change was made, but no answer has confirmed it.
+# The next change took effect, but no answer to it is on record.
 ? larry> track_entry "LATE 1" 1
 ! gary> track_entry "GARY 1" 1
    .code = "full"
@@ -332,7 +332,7 @@ func TestMilliseconds(t *testing.T) {
 start larry gary
 gary> await members 2
 
-# The next change was made, but no answer has confirmed it.
+# The next change took effect, but no answer to it is on record.
 ? gary> track_entry "ABC 123" 2
 larry> await members 2
 
@@ -340,7 +340,7 @@ larry> await members 2
 ? larry> track_entry "ABC 123" 1
 larry> await converged
 
-# The next change was made, but no answer has confirmed it.
+# The next change took effect, but no answer to it is on record.
 ? larry> track_entry "LOST 1" 1
 larry> await converged
 
@@ -661,11 +661,12 @@ larry> verdict
 // costs the majority, and the story must not count on one.
 func TestLeaveWhileNodeIsCutOff(t *testing.T) {
 	for name, test := range map[string]struct {
-		isCutOff bool
-		want     string
+		isCutOff, diesFirst bool
+		want                string
 	}{
-		"all nodes are present": {false, "ann> read"},
-		"a node is cut off":     {true, "ann> read --stale"},
+		"all nodes are present": {want: "ann> read"},
+		"a node is cut off":     {isCutOff: true, want: "ann> read --stale"},
+		"a node is dead":        {diesFirst: true, want: "ann> read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
@@ -677,9 +678,14 @@ func TestLeaveWhileNodeIsCutOff(t *testing.T) {
 			if test.isCutOff {
 				heal = ben.cut("isolate ann", ann)
 			}
+			if test.diesFirst {
+				dan.ends("")
+			}
 			ben.ends("left")
 			heal()
-			dan.ends("")
+			if !test.diesFirst {
+				dan.ends("")
+			}
 
 			c.wantLine(test.want)
 		})

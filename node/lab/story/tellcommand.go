@@ -58,7 +58,7 @@ func (t *teller) tellChange(r *record) {
 		t.writeDoubt("can decide what the next command does, because that depends on the changes that have reached %s.", p.Node)
 		t.writeStep(mayFail + r.step())
 	case !r.isAnswered && !t.isPartOfLoad(r):
-		t.beginParagraph("The next change was made, but no answer has confirmed it.")
+		t.beginParagraph("The next change took effect, but no answer to it is on record.")
 		t.writeStep(mayFail + r.step())
 	case r.Code == lot.Unknown && lacksNodes:
 		t.writeStep(mustFail+r.step(), refusal(r.Code))
@@ -79,7 +79,7 @@ func (t *teller) tellChange(r *record) {
 func (t *teller) isPartOfLoad(r *record) bool {
 	for _, c := range t.timeline[slices.Index(t.timeline, r):] {
 		mayPrecedeLoad := c.Kind == history.Set && !c.isAnswered
-		if c.by == r.by && c.isTypedChange() && !mayPrecedeLoad {
+		if c.isTypedChange() && !mayPrecedeLoad {
 			return c.isLoaded
 		}
 	}

@@ -176,13 +176,14 @@ func (t *teller) end(p *process) {
 	}
 }
 
-// handsOverVote reports whether the group is sure to be as robust after p's leave as one that never included p. If a node
-// is missing, it may have lost its vote, and a script can't await its promotion. The leave then counts as a crash.
+// handsOverVote reports whether the group is sure to be as robust after p's leave as one that never included p. A node
+// that is cut off or paused may have lost its vote, and a script can't await its promotion. The leave then counts as a crash.
 func (t *teller) handsOverVote(p *process) bool {
 	if p.dir != "" || !p.isAwake() {
 		return false
 	}
-	return t.hasQuorum(p.side) && len(p.side.members) > 1 && t.countMissing(p.side) == 0
+	isAway := func(o *process) bool { return o.isUp && o.side != p.side }
+	return t.hasQuorum(p.side) && len(p.side.members) > 1 && !slices.ContainsFunc(t.processes, isAway)
 }
 
 // startGate writes a "gate N move" if r must have been a manual move. Histories don't record who moved a gate, so that
