@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -224,16 +225,22 @@ func (c *call) checkGatesAnswer(ctx context.Context) (holds bool, state string) 
 		}
 		owned[g.Owners[0]] = append(owned[g.Owners[0]], g.Gate)
 	}
-	for _, name := range slices.Sorted(maps.Keys(owned)) {
-		running, hasAnswered := c.node.FetchRunningGates(ctx, name)
-		switch {
-		case !hasAnswered:
-			return false, fmt.Sprintf("%s owns %s, but has not answered", name, formatGates(owned[name]))
-		case !slices.Equal(running, owned[name]):
-			return false, fmt.Sprintf("%s and %s disagree on which gates %[2]s runs", c.node.Name(), name)
-		}
+	problems := make([]string, len(owned))
+	var asking sync.WaitGroup // concurrently, or the round trips of slow links would add up
+	for i, name := range slices.Sorted(maps.Keys(owned)) {
+		asking.Go(func() {
+			running, hasAnswered := c.node.FetchRunningGates(ctx, name)
+			switch {
+			case !hasAnswered:
+				problems[i] = fmt.Sprintf("%s owns %s, but has not answered", name, formatGates(owned[name]))
+			case !slices.Equal(running, owned[name]):
+				problems[i] = fmt.Sprintf("%s and %s disagree on which gates %[2]s runs", c.node.Name(), name)
+			}
+		})
 	}
-	return true, ""
+	asking.Wait()
+	state = cmp.Or(problems...)
+	return state == "", state
 }
 
 // checkGateOwners reports whether every gate has a single owner and there are want distinct owners.

@@ -236,6 +236,20 @@ func TestAwaitGatesOutlastsAStaleView(t *testing.T) {
 	}
 }
 
+func TestAwaitGatesAsksOwnersConcurrently(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		a, _, _ := l.startABC()
+		a.mustExec("await gates")
+		a.mustExec("rebalance")
+		a.mustExec("await gates 3 nodes")
+		a.mustExec("await gates")
+
+		a.mustExec("link * delay 200ms")
+
+		a.mustExec("await gates 600ms") // enough for one round trip, but not for two
+	})
+}
+
 func TestAwaitGatesReportsASilentOwner(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		l.start("larry")
