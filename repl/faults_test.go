@@ -317,20 +317,17 @@ func TestHealClaimsOnlyWhatItSaw(t *testing.T) {
 		dead        []string
 		heal, want  string
 	}{
-		{"one node is left", "partition a | b | c", []string{"b", "c"}, "heal", "6 links healed, but b c are down"},
+		{"one node is left", "partition a | b | c", []string{"b", "c"}, "heal", "6 links healed, but b and c are down"},
 		{"the isolated node is dead", "isolate c", []string{"c"}, "heal", "4 links healed, but c is down"},
 		{"the fault is kept", "isolate c --keep", []string{"c"}, "heal", "4 links healed, but c is down"},
 		{"both sides have survivors", "isolate a", []string{"c"}, "heal", "4 links healed, and the nodes see each other; c is down"},
 		{"the dead node had no part in it", "link a<>b dup 5%", []string{"c"}, "heal", "2 links healed, and the nodes see each other"},
-		{"the way back is still cut", "isolate a", nil, "heal a>*", `2 links healed, but a does not see b: check "faults"`},
+		{"the way back is still cut", "isolate a", nil, "heal a>*", `2 links healed, but b>a is still cut: check "faults"`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			withCluster(t, func(t *testing.T, l *testCluster) {
 				a, b, c := l.startABC()
 				a.mustExec(test.fault)
-				if len(test.dead) == 0 {
-					a.mustExec("await members 1")
-				}
 				for _, name := range test.dead {
 					map[string]*terminal{"b": b, "c": c}[name].crash()
 				}

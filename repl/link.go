@@ -17,8 +17,8 @@ var linkCommand = &Command{
 	Args:    "A>B EFFECT...",
 	Help:    "drop or delay messages",
 	Example: "link larry>gary drop 30%",
-	More: "A>B is one direction, and A<>B means both. In place of a name, * stands for all current members, and on its own " +
-		"it means every link. The effects are: " + effectsHelp + ". You can combine them: link " +
+	More: "A>B is one direction, and A<>B means both. Use * for all running nodes: larry<>* is all of larry's links, and " +
+		"* is every link. The effects are: " + effectsHelp + ". You can combine them: link " +
 		`larry>gary drop 30% delay 200ms jitter 50ms dup 5%. Several faults on one link add up. They last until "heal". ` +
 		keepHelp,
 	group:     causeFaults,

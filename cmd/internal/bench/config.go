@@ -124,7 +124,7 @@ func (c *Config) Validate() error {
 	isSweep := len(c.Nodes) > 1 || len(c.Sizes) > 1
 	switch {
 	case c.HasRaft && slices.Min(c.Nodes) == 1:
-		return errors.New("a single node can't be measured under Raft, because the lot opens only once 2 nodes run; pass --nodes 2 or more")
+		return errors.New("a Raft cluster needs at least 2 nodes; pass --nodes 2 or more")
 	case len(c.Versus) > 0 && isSweep:
 		return errors.New("--versus can't be combined with a list of --nodes or --size values; pass one number for each")
 	case len(c.Sizes) > 0 && slices.Max(c.Sizes) > maxSize:

@@ -41,7 +41,7 @@ func TestValidate(t *testing.T) {
 // A workload that a Raft group can't finish must be refused if the user named it, and skipped otherwise.
 func TestRaftNeedsAMajority(t *testing.T) {
 	const needsThree = "failover needs 3 nodes under Raft"
-	const needsTwo = "a single node can't be measured under Raft"
+	const needsTwo = "a Raft cluster needs at least 2 nodes"
 	for _, test := range []struct {
 		workloads     []string
 		nodes         []int

@@ -115,7 +115,7 @@ func TestHealFaultsResumesFirst(t *testing.T) {
 
 		l.wantNoError(err)
 		l.want("result of healing", fmt.Sprintf("%+v", healed),
-			"{Links:[gary>larry larry>gary] Unreached:[] Down:[] Unseen:[] Resumed:[gary] Clocks:[gary]}")
+			"{Links:[gary>larry larry>gary] Unreached:[] Down:[] StillCut:[] Resumed:[gary] Clocks:[gary]}")
 	})
 }
 
