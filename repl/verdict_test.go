@@ -145,6 +145,11 @@ func TestVerdictWithoutHistories(t *testing.T) {
 	})
 }
 
+func TestVerdictOverSeveralLots(t *testing.T) {
+	r := verdict.Report{Began: time.Date(2026, 1, 2, 12, 3, 1, 0, time.Local), MayBeOlder: true, HasSeveralLots: true}
+	checkEqual(t, "the scope", describeScope(r), "This covers several lots, the first of which began at or before 2026-01-02 12:03:01.")
+}
+
 func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	allowed, broken := []verdict.Finding{{Level: verdict.Allowed}}, []verdict.Finding{{Level: verdict.Broken}}
 	r := verdict.Report{Ledger: "crdt", Checks: []verdict.Check{

@@ -129,9 +129,9 @@ the shorter "partition" session.`,
 			case !d.OnCommandLine("ack"):
 				ack = 0 // PARKING_ACK is meant for nodes
 			case ack == 0 || node.CheckAck(ack) != nil:
-				return settings.Usagef("--ack must be from 1 to %d (got %d); the crdt column already shows --ack 0", replica.MaxAcks, ack)
+				return settings.Usagef("--ack must be from 1 to %d (got %d)", replica.MaxAcks, ack)
 			case d.UI:
-				return settings.Usagef("--ack only adds a column to the table, so it can't be combined with --ui; use it in a separate run")
+				return settings.Usagef("--ack and --ui can't be combined; leave out --ui to get the table with three columns")
 			}
 			if d.UI && len(args) == 0 {
 				args = []string{"partition"} // the usual default has too many steps for an audience

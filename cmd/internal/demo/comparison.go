@@ -124,7 +124,9 @@ func measure(ctx context.Context, nodes *process.Group, ledger string) (verdict.
 	settling, cancel := context.WithTimeout(ctx, settleTimes[ledger])
 	defer cancel()
 	for figures.Lost > 0 && wait.For(settling, 100*time.Millisecond) {
-		figures, err = count()
+		var settled verdict.Figures
+		settled, err = count()
+		figures.Lost = settled.Lost
 	}
 	return figures, cmp.Or(ctx.Err(), err)
 }

@@ -47,6 +47,18 @@ func TestCompareCountsTheWholeRun(t *testing.T) {
 			session: withDisks + enterTwo + killAll,
 			want:    []string{"in or out 2 2 confirmed changes that were lost 0 0"},
 		},
+		"the nodes start over on other disks": {
+			session: withDisks + enterTwo + killAll + "start ann ben cay --data others\n",
+			want:    []string{"confirmed changes that were lost 2 2"},
+		},
+		"the cluster has another name": {
+			session: "start ann ben cay --cluster east\nann> await members 3\n" + enterTwo,
+			want:    []string{"in or out 2 2"},
+		},
+		"the owner of all gates stays paused": {
+			session: "start ann\nstart ben cay\nben> await members 3\nben> pause ann\nben> await members 2\nben> await gates\n",
+			want:    []string{"on two nodes at once 0s 0s"},
+		},
 		"loaded vehicles take spaces": {
 			session: start + enterTwo + "ann> save lot.json\n" + killAll + start +
 				"ann> load lot.json\nann> track_exit ONE\nann> track_entry THREE 1\nann> track_entry FOUR 1\n",
@@ -80,7 +92,7 @@ func TestCompareRefusesUselessAck(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--ack 0":      "--ack must be from 1 to",
 		"--ack 999":    "--ack must be from 1 to",
-		"--ack 1 --ui": "can't be combined with --ui",
+		"--ack 1 --ui": "--ack and --ui can't be combined",
 	} {
 		if out, exitCode := compareSession(t, "start ann\n", strings.Fields(flags)...); exitCode != 2 || !strings.Contains(out, want) {
 			t.Errorf("parking compare %s exited with %d and printed %q, want 2 and %q", flags, exitCode, out, want)

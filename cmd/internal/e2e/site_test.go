@@ -258,7 +258,7 @@ func testSiteInBrowser(t *testing.T, dir string) {
 
 	p.click("Compare with Raft")
 	p.await("only crdt lets the second vehicle in", `document.querySelector('#comparison tbody tr')?.textContent === 'vehicles let in or out21'`)
-	p.awaitText("#difference", "Raft did not confirm 1 command that the CRDT carried out")
+	p.awaitText("#difference", "Raft did not confirm 1 entry or exit that the CRDT carried out")
 	p.awaitText("#comparison dt", "ZEBRA 7")
 	p.await("the second picture shows a leader", `document.querySelector('.raft iframe').contentDocument.body.textContent.includes('leads in term')`)
 	p.send(kb.Escape)

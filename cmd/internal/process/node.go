@@ -32,6 +32,7 @@ type Node struct {
 	MayEnd bool           // an exit is expected and shouldn't count as a crash; set by End and AwaitEnd
 
 	group       *Group
+	cluster     string      // set by Connect; its flags may override [Cluster]
 	isConnected atomic.Bool // Connect has succeeded
 	stopEvents  func()      // if non-nil, cancels ShowEvents and waits for it
 	flags       []string
@@ -138,6 +139,7 @@ func (n *Node) tryConnect(ctx context.Context) bool {
 	}
 	n.Client = client
 	n.Host = lot.Host{Node: n.Name, Incarnation: entries[i].Incarnation}
+	n.cluster = entries[i].Cluster
 	// SaveDir keeps a script's "save" with a relative path from overwriting the user's files.
 	n.Shell = &repl.Shell{Session: client, Name: n.Name, SaveDir: n.group.dir}
 	n.isConnected.Store(true)

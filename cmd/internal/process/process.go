@@ -87,18 +87,20 @@ func (g *Group) JoinEnv() []string {
 }
 
 // Histories returns the history of every process in [Group.Nodes], or an error if one is gone.
-func (g *Group) Histories() ([]history.Stored, error) {
-	stored, err := history.NewDir(filepath.Join(g.dir, rundir.HistoryDir), Cluster).Stored()
-	if err != nil {
-		return nil, err
-	}
+func (g *Group) Histories() (all []history.Stored, err error) {
 	for _, n := range g.Nodes() {
-		if !slices.ContainsFunc(stored, func(s history.Stored) bool { return s.Host == n.Host }) {
+		stored, err := history.NewDir(filepath.Join(g.dir, rundir.HistoryDir), n.cluster).Stored()
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(stored, func(s history.Stored) bool { return s.Host == n.Host })
+		if i < 0 {
 			return nil, fmt.Errorf("%s's history is missing; start at most %d processes, or set TMPDIR to a local disk with free space",
 				n.Name, history.MaxProcesses)
 		}
+		all = append(all, stored[i])
 	}
-	return stored, nil
+	return all, nil
 }
 
 // CookieFile returns the path of the cookie file, given a [Group.Dir].

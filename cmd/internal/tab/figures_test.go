@@ -174,6 +174,25 @@ func TestDowntime(t *testing.T) {
 	}
 }
 
+func TestWaitingRequestIsUnknownAndTypoIsNone(t *testing.T) {
+	inTab(t, Setup{Ledger: "raft"}, func(p *page) {
+		p.want("larry> kill-node harry", "killed")
+		p.want("harry> track_entry", "error: ")
+		p.want("larry> link * delay 900ms", "ok")
+		time.Sleep(1500 * time.Millisecond)
+		p.inputs <- Input{Kind: "command", Number: -1, Node: "gary", Line: "gate 1 enter A"}
+
+		figures := p.ask(Input{Kind: "measure"}).Values
+
+		if answers := p.find(func(e reported) bool { return e.Kind == "reply" && e.Number == -1 }); len(answers) > 0 {
+			p.t.Fatalf("the slow request got the answer %q, want it to be still waiting", answers[0].Answer)
+		}
+		if figures["unknown"] != 1 || figures["refused"] != 0 {
+			p.t.Errorf("after a typo and a slow request: got the figures %v, want 1 unknown and none refused", figures)
+		}
+	})
+}
+
 func TestRequestWhoseNodeDiesIsUnknown(t *testing.T) {
 	inTab(t, Setup{Ledger: "raft"}, func(p *page) {
 		p.want("gary> link larry>gary delay 500ms", "ok")

@@ -54,8 +54,9 @@ type nodes struct {
 	board     fault.MemoryBoard
 	running   sync.WaitGroup
 
-	// Entries and exits that no history has, because their node was dead or died before it answered.
-	refused, unknown atomic.Int64
+	// The entries and exits that no history has.
+	refused    atomic.Int64 // their node was dead
+	unanswered atomic.Int64 // still waiting, or their node died first
 
 	mu     sync.Mutex
 	latest []*process                 // each node's latest process, in order of first start
@@ -102,18 +103,22 @@ func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 	defer cancel()
 	stop := context.AfterFunc(p.lifetime, cancel)
 	defer stop()
-	wasRunning := p.isRunning()
-	if wasRunning {
+	isRequest := line.IsRequest()
+	isPending := isRequest && p.isRunning()
+	if isPending {
+		p.nodes.unanswered.Add(1)
+	} else if isRequest {
+		p.nodes.refused.Add(1)
+	}
+	if p.isRunning() {
 		err = p.Engine.Exec(ctx, line, opt, out, remarks)
 	}
 	switch {
-	case !p.isRunning() && wasRunning && line.IsRequest():
-		p.nodes.unknown.Add(1)
+	case isPending && p.isRunning():
+		p.nodes.unanswered.Add(-1)
+	case isPending:
 		return lot.Refuse(lot.Unknown, `%s stopped before it answered, so the outcome is unknown; check with "read"`, p.node.Name())
 	case !p.isRunning():
-		if line.IsRequest() {
-			p.nodes.refused.Add(1)
-		}
 		return lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, p.node.Name())
 	case errors.Is(err, repl.ErrDie):
 		time.AfterFunc(time.Millisecond, p.kill) // let the command's event reach the page first

@@ -225,7 +225,7 @@ func (t *Tab) measure(ctx context.Context) (verdict.Figures, error) {
 	wait.For(ctx, settleTime)
 	figures, err := audit.Measure(t.nodes.storedHistories(), t.readyAt, end)
 	figures.Refused += int(t.nodes.refused.Load())
-	figures.Unknown += int(t.nodes.unknown.Load())
+	figures.Unknown += int(t.nodes.unanswered.Load())
 	return figures, err
 }
 

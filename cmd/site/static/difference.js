@@ -10,14 +10,16 @@ export function describeDifference(crdt, raft) {
   const differing = pairs.filter(pair => !pair.crdt?.ok !== !pair.raft?.ok);
   const [onlyCRDT, onlyRaft] = ['crdt', 'raft'].map(ledger => differing.filter(pair => pair[ledger]?.ok && pair[ledger].isRequest));
   const clauses = [
-    onlyCRDT.length && `Raft did not confirm ${count(onlyCRDT.length, 'command')} that the CRDT carried out`,
-    onlyRaft.length && `Raft carried out ${count(onlyRaft.length, 'command')} that the CRDT did not confirm`,
+    onlyCRDT.length && `Raft did not confirm ${requests(onlyCRDT)} that the CRDT carried out`,
+    onlyRaft.length && `Raft carried out ${requests(onlyRaft)} that the CRDT did not confirm`,
   ].filter(Boolean);
   const outcome = clauses.join(', and ') || `The same ${differing.length ? 'entries and exits' : 'commands'} succeeded with both`;
   const costs = [compareLosses(crdt.values, raft.values), compareExcess(crdt.values, raft.values)].filter(Boolean);
   const sentence = [outcome, ...costs, !clauses.length && !costs.length && compareWaits(crdt, raft)];
   return { sentence: sentence.filter(Boolean).join('; ') + '.', example: onlyCRDT[0] ?? onlyRaft[0] ?? differing[0] };
 }
+
+const requests = ({ length }) => length === 1 ? '1 entry or exit' : `${length} entries or exits`;
 
 function compareLosses(crdt, raft) {
   const changes = lost => lost ? count(lost, 'confirmed change') : 'nothing';
@@ -33,6 +35,6 @@ function compareExcess(crdt, raft) {
 
 /** Quotes the last row of the table, which is the 99th percentile. */
 function compareWaits(crdt, raft) {
-  const [ofCRDT, ofRaft] = [crdt, raft].map(({ figures, values }) => values.p99_ms ? figures.at(-1)[1] : 'no time');
-  return ofCRDT !== ofRaft && `the slowest answers took ${ofCRDT} with the CRDT and ${ofRaft} with Raft`;
+  const [ofCRDT, ofRaft] = [crdt, raft].map(({ figures }) => figures.at(-1)[1]);
+  return crdt.values.accepted > 0 && ofCRDT !== ofRaft && `the slowest answers took ${ofCRDT} with the CRDT and ${ofRaft} with Raft`;
 }

@@ -162,7 +162,7 @@ func (st step) apply(live []*changeRecord) []*changeRecord {
 }
 
 // steps returns the timeline of the entries and settings that satisfy include. Each is live until it is superseded or
-// its last holder dies. Under CRDT, a removal that was itself lost doesn't count against an entry that survived.
+// its last holder dies. Under CRDT, a removal that was itself lost doesn't count against an entry that outlived it.
 func (s *session) steps(include func(*changeRecord) bool) []step {
 	steps := make([]step, 0, len(s.changes))
 	for i := range s.changes {
@@ -170,10 +170,10 @@ func (s *session) steps(include func(*changeRecord) bool) []step {
 		if c.kind == history.Exited || c.kind == history.Other || !include(c) {
 			continue
 		}
-		end := s.lostAt(c)
-		isLost := end < math.MaxInt64
+		lostAt := s.lostAt(c)
+		end := lostAt
 		for _, x := range s.removers(c) {
-			if isLost || !s.isCRDT() || s.lostAt(x) == math.MaxInt64 { // under Raft, later entries rely even on a lost exit
+			if !s.isCRDT() || s.lostAt(x) >= lostAt { // under Raft, later entries rely even on a lost exit
 				end = min(end, x.micros)
 			}
 		}

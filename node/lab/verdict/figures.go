@@ -21,6 +21,9 @@ type Figures struct {
 	P50, P99  time.Duration // latency of entries and exits
 }
 
+// frozenAfter is how long a running process must have gone without a heartbeat to count as paused.
+const frozenAfter = 500 * time.Millisecond
+
 // Measure returns the figures of a whole run, from the evidence of each of its lots. Unlike [Judge], it needs only
 // complete histories and no states, and it counts the time between two lots as downtime.
 //
@@ -33,12 +36,18 @@ func Measure(lots []Evidence, from, to time.Time) (f Figures) {
 		e.States = statesOf(e)
 		s := newSession(e)
 		s.completeSince = 0 // do without a Raft change whose author died before recording it
+		s.forgetAbandonedDisks(lots)
 		s.checkAcknowledged(new(Check))
 		s.checkCapacity()
 		f.Lost += s.figures.Lost
 		f.Over = max(f.Over, s.figures.Over)
 		latencies = append(latencies, s.countAnswers(&f, from)...)
 
+		for _, p := range s.withHistory {
+			if to.Sub(p.history.LastSeen) > frozenAfter {
+				p.state = nil // as in a verdict, a process that is still paused has run no gates since
+			}
+		}
 		transitions := s.transitions()
 		timeline = append(timeline, transitions...)
 		splitInLot, orphaned := findAnomalies(transitions)
@@ -53,6 +62,23 @@ func Measure(lots []Evidence, from, to time.Time) (f Figures) {
 	f.TwoOwners = timeUntil(to, union(split))
 	f.NoOwner = timeUntil(to, union(down, outages(timeline, to)))
 	return f
+}
+
+// forgetAbandonedDisks disregards the disk of each node whose latest process belongs to another of the lots.
+func (s *session) forgetAbandonedDisks(lots []Evidence) {
+	latest := make(map[string]history.History)
+	for _, e := range lots {
+		for _, h := range e.Histories {
+			if h.LoadedBy == (lot.Host{}) && h.From.After(latest[h.Host.Node].From) {
+				latest[h.Host.Node] = h
+			}
+		}
+	}
+	for _, p := range s.withHistory {
+		if s.byHost[latest[p.Node].Host] == nil {
+			p.data = ""
+		}
+	}
 }
 
 // statesOf derives the version vector of each running process from its history.

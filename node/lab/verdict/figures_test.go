@@ -75,6 +75,30 @@ func TestLostFigure(t *testing.T) {
 	}
 }
 
+// An exit that was lost never made room, and that stays true after the entry has been lost too.
+func TestPeakOutlastsTheLastNode(t *testing.T) {
+	simulate(t, func(t *testing.T, w *cluster) {
+		larry, gary, harry := w.startThree(1)
+		larry.spread("A", gary, harry)
+		for _, step := range []func(){
+			func() { harry.exit("A") },
+			func() { harry.crash() },
+			func() { larry.spread("B", gary) },
+			func() { larry.crash() },
+			func() { gary.crash() },
+		} {
+			time.Sleep(time.Second)
+			step()
+		}
+
+		got := Measure([]Evidence{w.evidence()}, time.Time{}, time.Now()).Over
+
+		if got != 1 {
+			t.Errorf("after all nodes of an overfull lot have died: got %d vehicles over capacity, want 1", got)
+		}
+	})
+}
+
 func TestRaftChangeBehindAFaultIsNotLost(t *testing.T) {
 	simulate(t, func(t *testing.T, w *cluster) {
 		w.e.Ledger = "raft"

@@ -135,7 +135,7 @@ func summarizeAnomalies(all []anomaly) (total time.Duration, text string) {
 	}
 	total, text = summarize(episodes)
 	if slices.ContainsFunc(all, func(a anomaly) bool { return !slices.Equal(a.gates, all[0].gates) }) {
-		text += " (some gates for less)"
+		text += " (not every gate for the whole time)"
 	}
 	return total, sum.describe() + " for " + text
 }

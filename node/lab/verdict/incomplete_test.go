@@ -280,14 +280,14 @@ func TestLinesSumUp(t *testing.T) {
 			g.startGates(2, 4)
 			time.Sleep(time.Second)
 			splitDuring(g, 1, "isolate gary", 2, 1, 3, 2, 4)
-		}, Kept, map[string]string{"gates": "split: gates 1-4 ran on two nodes for 3 s, during isolate gary (some gates for less)"}},
+		}, Kept, map[string]string{"gates": "split: gates 1-4 ran on two nodes for 3 s, during isolate gary (not every gate for the whole time)"}},
 		{"gates split in two faults", "crdt", func(w *cluster, l, g, h *node) {
 			fourGates(w, l)
 			splitDuring(g, 1, "isolate gary", 2, 1)
 			splitDuring(h, 2, "isolate harry", 3, 2, 4)
 		}, Kept, map[string]string{
 			"gates": "split: gates 1, 2 and 4 ran on two nodes for a total of 5 s in 2 periods, " +
-				"during isolate harry, and during isolate gary (some gates for less)",
+				"during isolate harry, and during isolate gary (not every gate for the whole time)",
 		}},
 		{"a gate on three nodes, and later on two without a fault", "crdt", func(_ *cluster, _, g, h *node) {
 			h.startGates(1)

@@ -30,6 +30,7 @@ func Judge(e Evidence) Report {
 	r.Figures.setPercentiles(s.countAnswers(&r.Figures, time.Time{}))
 	r.Began = e.Now
 	r.MayBeOlder = s.missing != ""
+	r.HasSeveralLots = s.hasSeveralLogs
 	for _, st := range e.States {
 		r.Reached = append(r.Reached, st.Host.Node)
 		if s.byHost[st.Host].history == nil {

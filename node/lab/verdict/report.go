@@ -46,6 +46,8 @@ type Report struct {
 	Began time.Time
 	// MayBeOlder is true if some history is missing, so that the lot may have begun before Began.
 	MayBeOlder bool
+	// HasSeveralLots is true if the histories span several Raft logs. Began then refers to the first.
+	HasSeveralLots bool
 }
 
 // A Check is the result of checking one promise.

@@ -82,7 +82,7 @@ test(`the suggestions overfill the lot, and lead to the course (SEED=${seed})`, 
   ]);
   assert.deepEqual([...run.replies.values()].filter(reply => !reply.ok), []);
   assert.equal(difference.sentence,
-    'Raft did not confirm 2 commands that the CRDT carried out; the CRDT had 1 vehicle too many, and Raft never overfilled the lot.');
+    'Raft did not confirm 2 entries or exits that the CRDT carried out; the CRDT had 1 vehicle too many, and Raft never overfilled the lot.');
   assert.equal(difference.example.node, 'larry');
 });
 
