@@ -42,8 +42,8 @@ func Measure(stored []history.Stored, from, to time.Time) (verdict.Figures, erro
 	return verdict.Measure(lots, from, to), nil
 }
 
-// unnamedEntries returns a synthetic author's changes when there is no replica to ask. The histories show how many vehicles were
-// loaded, but not their plates, so each gets a placeholder that no real plate can equal.
+// unnamedEntries returns a synthetic author's changes when there is no replica to ask. The histories show how
+// many vehicles were loaded, but not their plates, so each gets a placeholder that no real plate can equal.
 func unnamedEntries(all []history.History, author lot.Host) (entries []lot.Change) {
 	var count uint64
 	for _, h := range all {
