@@ -24,9 +24,9 @@ const describeDelay = ({ from, to, both, delay = 0 }) => `${from} ${both ? '↔'
 /** @type {(links?: Link[]) => number} Like "heal", it counts each direction. */
 export const countLinks = (links = []) => links.length + links.filter(link => link.both).length;
 
-/** @type {(links: Link[]) => string | undefined} Sums up several links with the same delay. */
+/** @type {(links: Link[]) => string | undefined} Sums up links with the same delay, if they are too many to list. */
 export function summarizeDelays(links) {
-  if (links.length < 2 || links.some(link => link.delay !== links[0].delay)) return undefined;
+  if (links.length < 3 || links.some(link => link.delay !== links[0].delay)) return undefined;
   return `${countLinks(links)} links ${formatDelay(links[0].delay ?? 0)}`;
 }
 

@@ -27,10 +27,11 @@ test('effects: only a kept cut is said to survive restarts', () => {
 
 test('effects: several links with the same delay share one label', () => {
   const ab = { from: 'a', to: 'b', both: true, delay: 40 }, ac = { from: 'a', to: 'c', delay: 40 };
+  const bc = { ...ab, from: 'b', to: 'c' };
 
-  equal(summarizeDelays([ab, ac]), '3 links +40ms', 'the summary of equal delays');
-  equal(summarizeDelays([ab]), undefined, 'the summary of one link');
-  equal(summarizeDelays([ab, { ...ac, delay: 5 }]), undefined, 'the summary of different delays');
+  equal(summarizeDelays([ab, ac, bc]), '5 links +40ms', 'the summary of equal delays');
+  equal(summarizeDelays([ab, ac]), undefined, 'the summary of two links');
+  equal(summarizeDelays([ab, ac, { ...bc, delay: 5 }]), undefined, 'the summary of different delays');
 });
 
 test('effects: a snapshot can end a part of a delay', () => {
