@@ -59,6 +59,10 @@ func TestCompareCountsTheWholeRun(t *testing.T) {
 			session: "start ann\nstart ben cay\nben> await members 3\nben> pause ann\nben> await members 2\nben> await gates\n",
 			want:    []string{"on two nodes at once 0s 0s"},
 		},
+		"a node is killed just after the peak": {
+			session: start + enterTwo + "ann> isolate cay\ncay> track_entry THREE 1\nann> track_entry FOUR 1\nkill cay\n",
+			want:    []string{"at the peak 2 0"},
+		},
 		"loaded vehicles take spaces": {
 			session: start + enterTwo + "ann> save lot.json\n" + killAll + start +
 				"ann> load lot.json\nann> track_exit ONE\nann> track_entry THREE 1\nann> track_entry FOUR 1\n",

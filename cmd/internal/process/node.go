@@ -40,6 +40,7 @@ type Node struct {
 	stdin       io.Closer     // held open because the node shuts down on EOF
 	logPath     string        // file that captures stderr
 	exited      chan struct{} // closed once the process has been reaped
+	killed      atomic.Value  // the time.Time of the first SIGKILL, if any
 }
 
 // Launch starts a node's process without waiting for it to be ready; see [Node.Connect].
@@ -243,6 +244,9 @@ func (n *Node) AwaitEnd(ctx context.Context) error {
 // Signal sends s to the process, and returns nil if it has already exited. Any signal but SIGSTOP and SIGCONT is
 // assumed to terminate the node, so Signal disconnects first and follows up with SIGCONT in case the node is paused.
 func (n *Node) Signal(s syscall.Signal) error {
+	if s == syscall.SIGKILL && !n.Exited() {
+		n.killed.CompareAndSwap(nil, time.Now())
+	}
 	terminates := s != syscall.SIGSTOP && s != syscall.SIGCONT
 	if terminates {
 		n.Disconnect()

@@ -98,6 +98,7 @@ func (g *Group) Histories() (all []history.Stored, err error) {
 			return nil, fmt.Errorf("%s's history is missing; start at most %d processes, or set TMPDIR to a local disk with free space",
 				n.Name, history.MaxProcesses)
 		}
+		stored[i].Killed, _ = n.killed.Load().(time.Time)
 		all = append(all, stored[i])
 	}
 	return all, nil

@@ -14,9 +14,9 @@ import (
 // have died, and covers every lot that they had. See [verdict.Measure] for from and to.
 func Measure(stored []history.Stored, from, to time.Time) (verdict.Figures, error) {
 	var lots []verdict.Evidence
-	isAlive := make(map[lot.Host]bool)
+	byHost := make(map[lot.Host]history.Stored)
 	for _, s := range stored {
-		isAlive[s.Host] = s.Alive
+		byHost[s.Host] = s
 	}
 	for rest := slices.Clone(stored); len(rest) > 0; {
 		first := rest[0].Host
@@ -30,9 +30,14 @@ func Measure(stored []history.Stored, from, to time.Time) (verdict.Figures, erro
 				first.Node)
 		}
 		e := verdict.Evidence{Ledger: histories.all[0].Ledger, Now: time.Now(), Running: make(map[lot.Host]bool)}
-		for _, h := range histories.all {
-			if isAlive[h.Host] {
+		for i, h := range histories.all {
+			s := byHost[h.Host]
+			if s.Alive {
 				e.Running[h.Host] = true
+			}
+			// A script takes many steps between two heartbeats, so the last one would date a kill before steps that preceded it.
+			if gap := s.Killed.Sub(h.LastSeen); gap > 0 && gap < verdict.FrozenAfter {
+				histories.all[i].LastSeen = s.Killed
 			}
 		}
 		changesOf := func(author lot.Host) []lot.Change { return unnamedEntries(histories.all, author) }

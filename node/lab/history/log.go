@@ -46,6 +46,7 @@ type Stored struct {
 	Host     lot.Host
 	Alive    bool            // the process is still running
 	Segments func() []string // returns the raw segments, oldest first, for [Read] to validate
+	Killed   time.Time       // when the process was killed; only whoever killed it can fill this in
 }
 
 const (

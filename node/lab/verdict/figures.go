@@ -21,8 +21,8 @@ type Figures struct {
 	P50, P99  time.Duration // latency of entries and exits
 }
 
-// frozenAfter is how long a running process must have gone without a heartbeat to count as paused.
-const frozenAfter = 500 * time.Millisecond
+// FrozenAfter is how long a running process must have gone without a heartbeat to count as paused.
+const FrozenAfter = 500 * time.Millisecond
 
 // Measure returns the figures of a whole run, from the evidence of each of its lots. Unlike [Judge], it needs only
 // complete histories and no states, and it counts the time between two lots as downtime.
@@ -44,7 +44,7 @@ func Measure(lots []Evidence, from, to time.Time) (f Figures) {
 		latencies = append(latencies, s.countAnswers(&f, from)...)
 
 		for _, p := range s.withHistory {
-			if to.Sub(p.history.LastSeen) > frozenAfter {
+			if to.Sub(p.history.LastSeen) > FrozenAfter {
 				p.state = nil // as in a verdict, a process that is still paused has run no gates since
 			}
 		}
