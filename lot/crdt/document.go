@@ -231,6 +231,12 @@ func (d *Document) Taken() int { return d.entries.plateCount }
 // In reports whether plate p is in the lot.
 func (d *Document) In(p lot.Plate) bool { return d.entries.firstRecord(p) != 0 }
 
+// InAfter reports whether the plate of m, which has been joined, is in the lot. If m's own entry is live, as it usually is,
+// that saves a lookup by plate.
+func (d *Document) InAfter(m *Mutation) bool {
+	return m.Kind == Entry && d.entries.find(m.Dot) != 0 || m.Plate != "" && d.In(m.Plate)
+}
+
 // Vehicle returns the vehicle with plate p, and whether it is in the lot.
 func (d *Document) Vehicle(p lot.Plate) (v lot.Vehicle, in bool) {
 	if records := slices.Collect(d.entries.withPlate(p)); len(records) > 0 {

@@ -3,6 +3,7 @@ package crdt
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"hash/maphash"
 	"iter"
 	"maps"
@@ -111,13 +112,29 @@ func (e *entries) plate(n uint32) lot.Plate {
 	return e.longPlates[n]
 }
 
-// compare orders records by plate.
-func (e *entries) compare(a, b uint32) int {
-	x, y := e.at(a), e.at(b)
-	if x.plate[0] != 0 && y.plate[0] != 0 {
-		return bytes.Compare(x.plate[:], y.plate[:])
+// A sortKey holds the start of a record's plate, so that sorting doesn't have to visit the records.
+type sortKey struct {
+	high, low uint64
+	record    uint32
+}
+
+func (e *entries) sortKey(n uint32) sortKey {
+	start := e.at(n).plate
+	if start[0] == 0 {
+		copy(start[:], e.longPlates[n])
 	}
-	return cmp.Compare(e.plate(a), e.plate(b))
+	return sortKey{binary.BigEndian.Uint64(start[:]), binary.BigEndian.Uint64(start[8:]), n}
+}
+
+// compare orders records by plate.
+func (e *entries) compare(a, b sortKey) int {
+	switch {
+	case a.high != b.high:
+		return cmp.Compare(a.high, b.high)
+	case a.low != b.low:
+		return cmp.Compare(a.low, b.low)
+	}
+	return cmp.Compare(e.plate(a.record), e.plate(b.record))
 }
 
 func (e *entries) hasPlate(n uint32, p lot.Plate) bool {
@@ -271,22 +288,26 @@ func (e *entries) vehicle(records []uint32) lot.Vehicle {
 // copy.
 func (e *entries) vehicles(prefix string) iter.Seq[lot.Vehicle] {
 	return func(yield func(lot.Vehicle) bool) {
-		records := make([]uint32, 0, e.count)
+		var keys []sortKey
+		if prefix == "" {
+			keys = make([]sortKey, 0, e.count)
+		}
 		for n, r := range e.all {
 			if prefix == "" || bytes.HasPrefix(r.plate[:], []byte(prefix)) || strings.HasPrefix(string(e.longPlates[n]), prefix) {
-				records = append(records, n)
+				keys = append(keys, e.sortKey(n))
 			}
 		}
-		slices.SortFunc(records, e.compare)
-		for len(records) > 0 {
-			i := 1
-			for i < len(records) && e.compare(records[0], records[i]) == 0 {
-				i++
+		slices.SortFunc(keys, e.compare)
+		var records []uint32
+		for i, key := range keys {
+			records = append(records, key.record)
+			if i+1 < len(keys) && e.compare(key, keys[i+1]) == 0 {
+				continue
 			}
-			if !yield(e.vehicle(records[:i])) {
+			if !yield(e.vehicle(records)) {
 				return
 			}
-			records = records[i:]
+			records = records[:0]
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"strconv"
 
 	"parking/lot"
 	"parking/lot/crdt"
@@ -105,55 +106,72 @@ func countEntriesOf(node string, entries []lot.Entry) (count uint64) {
 	return count
 }
 
-// loadMutations returns one mutation per entry. None supersedes another, so conflicts are preserved. seen is the lot's
-// version vector. It sorts vehicles in place.
-func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
-	slices.SortFunc(vehicles, func(a, b *lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
-	ms = make([]crdt.Mutation, 0, len(vehicles))
-	seed := fnv.New64a()
-	for _, v := range vehicles {
+// A savedEntry refers to one entry of a vehicle. It is small, so that a million sort quickly.
+type savedEntry struct {
+	stamp          crdt.Stamp
+	vehicle, entry int32 // indexes
+}
+
+// orderEntries stamps the vehicles' entries and returns them in stamp order, together with their hash. The hash determines the
+// authors, so releases must agree on it.
+func orderEntries(vehicles []*lot.Vehicle) (order []savedEntry, seed uint64) {
+	order = make([]savedEntry, 0, len(vehicles))
+	hash := fnv.New64a()
+	var line []byte
+	for at, v := range vehicles {
 		entries := append([]lot.Entry{v.Entry}, v.Conflicts...)
-		newest := entries[0].Since
+		newest := int64(0)
 		for _, e := range entries {
-			_, _ = fmt.Fprintln(seed, v.Plate, e.Gate, e.Node, e.Since.UnixMilli())
-			if e.Since.After(newest) {
-				newest = e.Since
-			}
+			line = append(append(line[:0], v.Plate...), ' ')
+			line = append(strconv.AppendInt(line, int64(e.Gate), 10), ' ')
+			line = append(append(line, e.Node...), ' ')
+			line = append(strconv.AppendInt(line, e.Since.UnixMilli(), 10), '\n')
+			_, _ = hash.Write(line)
+			newest = max(newest, e.Since.UnixMilli())
 		}
-		for i, e := range entries {
-			ms = append(ms, crdt.Mutation{
-				Kind:  crdt.Entry,
-				Plate: v.Plate,
-				Gate:  e.Gate,
-				Wall:  e.Since.UnixMilli(),
-				// The winner of a conflict is listed first. Give it the highest stamp so that it wins again.
-				Stamp: crdt.Stamp(newest.UnixMilli())<<16 + crdt.Stamp(len(entries)-1-i),
-				// This placeholder carries the authorKey until real dots are assigned below.
-				Dot: crdt.Dot{Replica: crdt.NewReplica(e.Node, 0), Seq: countEntriesOf(e.Node, entries[i+1:])},
-			})
+		for i := range entries {
+			// The winner of a conflict is listed first. Give it the highest stamp so that it wins again.
+			stamp := crdt.Stamp(newest)<<16 + crdt.Stamp(len(entries)-1-i)
+			order = append(order, savedEntry{stamp, int32(at), int32(i)})
 		}
 	}
-	// An author's sequence numbers must follow stamp order.
-	slices.SortFunc(ms, func(a, b crdt.Mutation) int {
-		if a.Stamp != b.Stamp {
-			return cmp.Compare(a.Stamp, b.Stamp)
-		}
-		return cmp.Compare(a.Plate, b.Plate)
+	slices.SortFunc(order, func(a, b savedEntry) int {
+		return cmp.Or(cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.vehicle, b.vehicle))
 	})
-	authors := make(map[authorKey]crdt.Replica)
-	lastSeq := make(map[crdt.Replica]uint64)
-	for i := range ms {
-		m := &ms[i]
-		key := authorKey{node: m.Dot.Replica.Node(), process: m.Dot.Seq}
-		author, isKnown := authors[key]
-		for try := 0; !isKnown; try++ { // skip authors used by an earlier load of the same file
-			h := Author(key.node, fmt.Sprintf("%d%s %d%d", seed.Sum64(), key.node, key.process, try))
-			author = crdt.ReplicaOf(h)
-			isKnown = seen.Max(author) == 0
+	return order, hash.Sum64()
+}
+
+// loadMutations returns one mutation per entry. None supersedes another, so conflicts are preserved. seen is the lot's
+// version vector. It sorts vehicles in place.
+func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) []crdt.Mutation {
+	slices.SortFunc(vehicles, func(a, b *lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
+	order, seed := orderEntries(vehicles)
+	ms := make([]crdt.Mutation, 0, len(order))
+	lastDots := make(map[authorKey]*crdt.Dot)
+	for _, saved := range order { // an author's sequence numbers must follow stamp order
+		v := vehicles[saved.vehicle]
+		e := v.Entry
+		if saved.entry > 0 {
+			e = v.Conflicts[saved.entry-1]
 		}
-		authors[key] = author
-		lastSeq[author]++
-		m.Dot = crdt.Dot{Replica: author, Seq: lastSeq[author]}
+		key := authorKey{node: e.Node, process: countEntriesOf(e.Node, v.Conflicts[saved.entry:])}
+		dot := lastDots[key]
+		for try := 0; dot == nil; try++ { // skip authors used by an earlier load of the same file
+			author := crdt.ReplicaOf(Author(key.node, fmt.Sprintf("%d%s %d%d", seed, key.node, key.process, try)))
+			if seen.Max(author) == 0 {
+				dot = &crdt.Dot{Replica: author}
+				lastDots[key] = dot
+			}
+		}
+		dot.Seq++
+		ms = append(ms, crdt.Mutation{
+			Dot:   *dot,
+			Stamp: saved.stamp,
+			Kind:  crdt.Entry,
+			Plate: v.Plate,
+			Gate:  e.Gate,
+			Wall:  e.Since.UnixMilli(),
+		})
 	}
 	return ms
 }

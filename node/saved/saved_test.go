@@ -174,3 +174,34 @@ func TestLoadedChangesAreNumbered(t *testing.T) {
 		}
 	}
 }
+
+// Nodes of different releases may load one file at the same time, so they must derive the same changes from it.
+func TestLoadAgreesWithLastRelease(t *testing.T) {
+	at := func(node string, gate lot.GateID, ms int64) lot.Entry {
+		return lot.Entry{Gate: gate, Node: node, Since: time.UnixMilli(1_700_000_000_000 + ms)}
+	}
+	saved := []lot.Vehicle{
+		{Plate: "Ü 1", Entry: at("moe", 1, 5), Conflicts: []lot.Entry{at("moe", 2, 9), at("curly", 3, 1), at("moe", 4, 2)}},
+		{Plate: "B", Entry: at("moe", 12, 5)},
+		{Plate: "A", Entry: at("moe", 2, 5)},
+		{Plate: "C", Entry: at("curly", 1, 0)},
+	}
+
+	var got []string
+	for _, m := range Load(newLedger("larry"), saved) {
+		got = append(got, fmt.Sprintf("%s %d %x:%d %x", m.Plate, m.Gate, m.Dot.Replica.Host().Incarnation, m.Dot.Seq, uint64(m.Stamp)))
+	}
+
+	want := []string{
+		"C 1 6c6f610c6de51f4d:1 18bcfe568000000",
+		"A 2 6c6f612682bf1721:1 18bcfe568050000",
+		"B 12 6c6f612682bf1721:2 18bcfe568050000",
+		"Ü 1 4 6c6f612682bf1721:3 18bcfe568090000",
+		"Ü 1 3 6c6f610c6de51f4d:2 18bcfe568090001",
+		"Ü 1 2 6c6f612299302fd0:1 18bcfe568090002",
+		"Ü 1 1 6c6f61b99c1d6b5b:1 18bcfe568090003",
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("loading a lot: got the changes\n%q\nwant those of 0.8.0:\n%q", got, want)
+	}
+}
