@@ -132,10 +132,13 @@ func mapSlice[T, U any](all []T, f func(T) U) []U {
 
 func digestHex(d crdt.Digest) string { return fmt.Sprintf("%x", d[:]) }
 
+// timestampLayout is RFC 3339 with a fixed number of decimals, so that times sort as text.
+const timestampLayout = "2006-01-02T15:04:05.000000000Z07:00"
+
 // formatTimestamp formats t for JSON output. The zero time becomes "".
 func formatTimestamp(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return t.UTC().Format(time.RFC3339Nano)
+	return t.UTC().Format(timestampLayout)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/member"
+	"parking/repl/lotfile"
 )
 
 var digest = regexp.MustCompile(`digest [0-9a-f]{4} [0-9a-f]{4}`)
@@ -112,8 +114,8 @@ func TestJSONAnswers(t *testing.T) {
 		status := larry.node.Status()
 		checkEqual(t, "read", larry.mustExec("read"), `{"node":"larry","ledger":"crdt","digest":"`+digestHex(status.Digest)+
 			`","spaces":{"total":120,"taken":2,"free":118},"vehicles":[`+
-			`{"plate":"A1","gate":1,"node":"larry","since":"2000-01-01T00:01:00.123Z","conflicts":[]},`+
-			`{"plate":"B <&> 2","gate":2,"node":"larry","since":"2000-01-01T00:01:00.123Z","conflicts":[]}]}`+"\n")
+			`{"plate":"A1","gate":1,"node":"larry","since":"2000-01-01T00:01:00.123000000Z","conflicts":[]},`+
+			`{"plate":"B <&> 2","gate":2,"node":"larry","since":"2000-01-01T00:01:00.123000000Z","conflicts":[]}]}`+"\n")
 		if got := larry.mustExec("read --limit 1"); strings.Contains(got, "B <&>") || !strings.Contains(got, `"taken":2`) {
 			t.Errorf("read --limit: %s", got)
 		}
@@ -178,8 +180,11 @@ func TestDocumentsHaveNoNull(t *testing.T) {
 	}
 	at := time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.FixedZone("elsewhere", 7200))
 	conflict := lot.Vehicle{Plate: "P", Entry: lot.Entry{Gate: 1, Node: "a", Since: at}, Conflicts: []lot.Entry{{Gate: 2, Node: "b", Since: at}}}
-	checkEqual(t, "a vehicle", encode(t, vehicleDocument(conflict)), `{"plate":"P","gate":1,"node":"a","since":"2026-01-02T01:04:05.678Z",`+
-		`"conflicts":[{"gate":2,"node":"b","since":"2026-01-02T01:04:05.678Z"}]}`)
+	var list strings.Builder
+	lotfile.WriteList(&list, object{{"all", []int{}}}, "", timestampLayout, slices.Values([]lot.Vehicle{conflict}))
+	checkEqual(t, "a vehicle", list.String(), `{"all":[{"plate":"P","gate":1,"node":"a","since":"2026-01-02T01:04:05.678000000Z",`+
+		`"conflicts":[{"gate":2,"node":"b","since":"2026-01-02T01:04:05.678000000Z"}]}]`)
+	checkEqual(t, "a whole second", formatTimestamp(at.Truncate(time.Second)), "2026-01-02T01:04:05.000000000Z")
 	checkEqual(t, "help without commands", encode(t, helpDocument()), `{"ok":true,"commands":[]}`)
 	checkEqual(t, "an empty object", encode(t, object{}), `{}`)
 }
@@ -245,8 +250,8 @@ func TestReadShowsConflicts(t *testing.T) {
 			t.Errorf("a plate counts twice: %s", read)
 		}
 		_, vehicles, _ := strings.Cut(gary.json().mustExec("read"), `"vehicles":`)
-		checkEqual(t, "vehicles", vehicles, `[{"plate":"ABC 123","gate":1,"node":"larry","since":"2000-01-01T00:01:01Z",`+
-			`"conflicts":[{"gate":2,"node":"gary","since":"2000-01-01T00:01:00Z"}]}]}`+"\n")
+		checkEqual(t, "vehicles", vehicles, `[{"plate":"ABC 123","gate":1,"node":"larry","since":"2000-01-01T00:01:01.000000000Z",`+
+			`"conflicts":[{"gate":2,"node":"gary","since":"2000-01-01T00:01:00.000000000Z"}]}]}`+"\n")
 	})
 }
 

@@ -50,9 +50,9 @@ func TestDiff(t *testing.T) {
 		}, "\n"))
 		got := regexp.MustCompile(`[0-9a-f]{32}`).ReplaceAllString(gary.json().mustExec("diff larry"), "X")
 		checkEqual(t, "as JSON", got, `{"node":"larry","same":false,"digest":"X","digest_there":"X","here":[`+
-			`{"plate":"ABC 123","kind":"exit","gate":0,"node":"gary","at":"2000-01-01T00:01:01Z","setting":""},`+
-			`{"plate":"","kind":"set","gate":0,"node":"gary","at":"2000-01-01T00:01:01Z","setting":"spaces 7"}],"there":[`+
-			`{"plate":"LARRYS","kind":"entry","gate":2,"node":"larry","at":"2000-01-01T00:01:00Z","setting":""}],`+
+			`{"plate":"ABC 123","kind":"exit","gate":0,"node":"gary","at":"2000-01-01T00:01:01.000000000Z","setting":""},`+
+			`{"plate":"","kind":"set","gate":0,"node":"gary","at":"2000-01-01T00:01:01.000000000Z","setting":"spaces 7"}],"there":[`+
+			`{"plate":"LARRYS","kind":"entry","gate":2,"node":"larry","at":"2000-01-01T00:01:00.000000000Z","setting":""}],`+
 			`"more_here":0,"more_there":0,"gates_here":4,"gates_there":0,"complete":true}`+"\n")
 		for range 25 {
 			time.Sleep(time.Second)

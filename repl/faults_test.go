@@ -123,7 +123,7 @@ func TestAnswersAndEventsOfFaultCommands(t *testing.T) {
 			" link gary>harry drop 30% delay 20ms jitter 5ms dup 5%   gary harry         00:01:05  5s    harry",
 			"",
 		}, "\n"))
-		stamp := regexp.MustCompile(`\.00[0-9]Z`)
+		stamp := regexp.MustCompile(`\.00[0-9]0{6}Z`)
 		const cut = `"cut":true,"drop":0,"drop_pushes":false,"dup":0,"delay_seconds":0,"jitter_seconds":0}`
 		checkEqual(t, "faults", stamp.ReplaceAllString(larry.json().mustExec("faults"), "Z"), `{"faults":[{"what":"partition larry | gary harry","on":["gary","harry","larry"],"since":"2000-01-01T00:01:00Z","by":"gary",`+
 			`"links":[{"from":"gary","to":"larry",`+cut+`,{"from":"harry","to":"larry",`+cut+`,{"from":"larry","to":"gary",`+cut+`,{"from":"larry","to":"harry",`+cut+`],"keep":false},`+

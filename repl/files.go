@@ -10,6 +10,9 @@ import (
 	"parking/repl/safefile"
 )
 
+// streamName is the file name that makes "save" write to standard output, and "load" read standard input.
+const streamName = "-"
+
 // expandHome expands ~ in a file argument. As in a Unix shell, quoting suppresses the expansion.
 func (s *Shell) expandHome(name string, isQuoted bool) (string, error) {
 	if s.Expand == nil || isQuoted {

@@ -26,7 +26,7 @@ func longestVehicle(i int) lot.Vehicle {
 		plate[at] = '😀' + rune(i%64)
 	}
 	entry := lot.Entry{Gate: lot.MaxGates, Node: strings.Repeat("n", lot.MaxName), Since: time.UnixMilli(946_684_800_001)}
-	return vehicleDocument(lot.Vehicle{Plate: lot.Plate(plate), Entry: entry})
+	return lot.Vehicle{Plate: lot.Plate(plate), Entry: entry}
 }
 
 var largestHead = lotfile.Lot{Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
@@ -34,8 +34,8 @@ var largestHead = lotfile.Lot{Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.
 // writtenSize saves the given number of maximum-length vehicles, subject to a size limit, and returns the bytes written.
 func writtenSize(count, limit int) (size int, err error) {
 	out := new(bytes.Buffer)
-	err = largestHead.Write(out, func(yield func(lot.Vehicle) bool) {
-		for i := 0; i < count && yield(longestVehicle(i)); i++ {
+	err = largestHead.Write(out, func(yield func(lot.Vehicle, error) bool) {
+		for i := 0; i < count && yield(longestVehicle(i), nil); i++ {
 		}
 	}, limit)
 	return out.Len(), err
@@ -148,7 +148,10 @@ func TestLargeLotComesBack(t *testing.T) {
 	slices.SortFunc(vehicles, func(a, b lot.Vehicle) int { return strings.Compare(string(a.Plate), string(b.Plate)) })
 	file := filepath.Join(t.TempDir(), "lot.json")
 	var content bytes.Buffer
-	err := largestHead.Write(&content, slices.Values(vehicles), lotfile.MaxSize)
+	err := largestHead.Write(&content, func(yield func(lot.Vehicle, error) bool) {
+		for i := 0; i < len(vehicles) && yield(vehicles[i], nil); i++ {
+		}
+	}, lotfile.MaxSize)
 	if err := errors.Join(err, os.WriteFile(file, content.Bytes(), 0o600)); err != nil {
 		t.Fatal(err)
 	}

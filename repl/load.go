@@ -1,16 +1,22 @@
 package repl
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"compress/gzip"
+	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"strconv"
 	"strings"
 
 	"parking/lot"
+	"parking/node/wait"
 	"parking/repl/lotfile"
 	"parking/repl/safefile"
 	"parking/repl/spelling"
@@ -25,48 +31,35 @@ const inlineFilePrefix = "gzip:"
 // Terminals of every version expect it, quoted, at the start of the message.
 const placeholderFileName = "the file"
 
-// sendSavedLot is the terminal side of "load". It only checks the file's size and type; the node validates the contents.
+// sendSavedLot is the terminal side of "load".
 func sendSavedLot(c *call) (answer, error) {
 	s := c.shell
 	name := c.Args[0]
-	path, err := s.savedLotPath(name, c.lastArgQuoted)
-	if err != nil {
-		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
-	}
-	// Fall back from SaveDir to the current directory.
-	if _, statErr := os.Stat(path); statErr != nil && s.SaveDir != "" {
-		path = name
-	}
-	path = s.locate(path)
-	switch info, err := os.Stat(path); {
-	case err != nil: // reported by OpenText below
-	case info.IsDir():
-		return answer{}, lot.Refuse(lot.Usage, `%q is a directory; name a file that "save" has written`, name)
-	case info.Size() > lotfile.MaxSize:
-		return answer{}, lotfile.TooLarge(name)
-	}
-	f, err := OpenText("the lot", name, path, false)
+	open, err := s.savedLotSource(name, c.lastArgQuoted)
 	if err != nil {
 		return answer{}, err
 	}
-	defer f.Close()
-	content := func() io.Reader { return io.NewSectionReader(f, 0, lotfile.MaxSize+1) }
-	if !lotfile.Recognize(spelling.DecodeText(content())) {
-		_, err := lotfile.Read(name, content()) // only to get a specific error
-		return answer{}, err
-	}
-	var b strings.Builder
-	b.WriteString("load " + inlineFilePrefix)
-	encoder := base64.NewEncoder(base64.RawStdEncoding, &b)
-	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
+	var line strings.Builder
 	hash := sha256.New()
-	_, err = io.Copy(io.MultiWriter(compressor, hash), content())
-	if err := cmp.Or(err, compressor.Close(), encoder.Close()); err != nil {
-		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
+	err = wait.Abandon(c.ctx, 0, func() error { // a pipe may block forever
+		f, err := open()
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		stop := context.AfterFunc(c.ctx, func() { _ = f.Close() }) // so that it can't take input from a later command
+		defer stop()
+		return writeLoadLine(&line, name, io.TeeReader(f, hash))
+	})
+	if c.ctx.Err() != nil {
+		return answer{}, interruptedError(c.ctx)
+	}
+	if err != nil {
+		return answer{}, err
 	}
 	target, err := c.queryVersion()
 	if err == nil {
-		err = s.Session.Exec(c.ctx, Parse(b.String()), s.Options, s.Out, s.Remarks)
+		err = s.Session.Exec(c.ctx, Parse(line.String()), s.Options, s.Out, s.Remarks)
 	}
 	if err == nil {
 		s.loaded = append(s.loaded, loadedFile{lotfile.Hash(hash.Sum(nil)), target.Incarnation})
@@ -79,13 +72,70 @@ func sendSavedLot(c *call) (answer, error) {
 	return answer{}, err
 }
 
+// savedLotSource returns a function that opens what "load" is to read: a file, a pipe or standard input.
+func (s *Shell) savedLotSource(name string, isQuoted bool) (open func() (io.ReadCloser, error), err error) {
+	if name == streamName || name == "/dev/stdin" {
+		if s.Stdin == nil {
+			return nil, lot.Refuse(lot.Usage, `"load %s" needs standard input, but the commands come from there; `+
+				`name a file, or run: parking attach %s -c 'load -' < FILE`, name, s.Name)
+		}
+		return func() (io.ReadCloser, error) { return io.NopCloser(s.Stdin), nil }, nil
+	}
+	path, err := s.savedLotPath(name, isQuoted)
+	if err != nil {
+		return nil, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
+	}
+	// Fall back from SaveDir to the current directory.
+	if _, statErr := os.Stat(path); statErr != nil && s.SaveDir != "" {
+		path = name
+	}
+	path = s.locate(path)
+	info, err := os.Stat(path)
+	switch {
+	case err != nil: // reported by OpenText
+	case info.IsDir():
+		return nil, lot.Refuse(lot.Usage, `%q is a directory; name a file that "save" has written`, name)
+	case info.Size() > lotfile.MaxSize:
+		return nil, lotfile.TooLarge(name)
+	}
+	isPipe := err == nil && info.Mode()&fs.ModeNamedPipe != 0
+	return func() (io.ReadCloser, error) { return OpenText("the lot", name, path, isPipe) }, nil
+}
+
+// writeLoadLine writes the command that carries file to the node. The node validates the lot, so the terminal parses only a
+// file that doesn't begin like one. That way, it refuses other files without reading much of them.
+func writeLoadLine(line *strings.Builder, name string, file io.Reader) error {
+	line.WriteString("load " + inlineFilePrefix)
+	encoder := base64.NewEncoder(base64.RawStdEncoding, line)
+	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
+	limited := &io.LimitedReader{R: file, N: lotfile.MaxSize + 1}
+	content := bufio.NewReaderSize(io.TeeReader(limited, compressor), 64<<10)
+	head, err := content.Peek(lotfile.HeadSize)
+	var refusal error
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+	case lotfile.Recognize(spelling.DecodeText(bytes.NewReader(head))):
+		_, err = io.Copy(io.Discard, content)
+	default:
+		err = nil
+		_, refusal = lotfile.Read(name, content)
+	}
+	switch {
+	case limited.N == 0:
+		return lotfile.TooLarge(name)
+	case err != nil:
+		return lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
+	}
+	return cmp.Or(refusal, compressor.Close(), encoder.Close())
+}
+
 var loadCommand = &Command{
 	Name:    "load",
 	Args:    "FILE",
 	Help:    "restore a saved lot",
 	Example: "load lot.json",
 	More: `"load" does not change vehicles that are in the lot already. The others come back with the gate, the node and ` +
-		"the time of each entry.",
+		`the time of each entry. With -c or -f, "load -" reads standard input.`,
 	group:         manageLot,
 	minArgs:       1,
 	maxArgs:       1,
@@ -112,8 +162,8 @@ func loadLot(c *call) (answer, error) {
 		_, in := c.node.Vehicle(lot.Plate(plate))
 		return in
 	}
-	vehicles := lotfile.Normalize(saved.Vehicles, isParked)
-	r, err := c.node.Load(c.ctx, vehicles, saved.Spaces, saved.Gates)
+	lotfile.Normalize(saved.Vehicles, isParked)
+	r, err := c.node.Load(c.ctx, saved.Vehicles, saved.Spaces, saved.Gates)
 	if err != nil {
 		return answer{}, err
 	}

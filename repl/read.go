@@ -200,9 +200,9 @@ func (c *call) describeComparison(others node.Comparison) (parts []string) {
 
 // writeReading streams the JSON answer of "read". See readingStream for the decoder.
 func writeReading(out io.Writer, name string, r node.Reading, filter vehicleFilter) {
-	lotfile.WriteList(out, readingDocument(name, r, nil), "", func(yield func(lot.Vehicle) bool) {
+	lotfile.WriteList(out, readingDocument(name, r), "", timestampLayout, func(yield func(lot.Vehicle) bool) {
 		for i, v := range filter.vehicles(r) {
-			if i == filter.limit || !yield(vehicleDocument(v)) {
+			if i == filter.limit || !yield(v) {
 				return
 			}
 		}
@@ -210,7 +210,8 @@ func writeReading(out io.Writer, name string, r node.Reading, filter vehicleFilt
 	fmt.Fprintln(out, "}")
 }
 
-func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object {
+// readingDocument returns the answer of "read" with an empty list of vehicles.
+func readingDocument(name string, r node.Reading) object {
 	o := object{
 		{"node", name},
 		{"ledger", r.Ledger},
@@ -220,14 +221,5 @@ func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object
 	if r.Ledger == node.RaftLedger {
 		o = append(o, field{"age_seconds", r.Age.Seconds()})
 	}
-	return append(o, field{"vehicles", vehicles})
-}
-
-// vehicleDocument prepares v for JSON output: times are in UTC, and Conflicts is never nil.
-func vehicleDocument(v lot.Vehicle) lot.Vehicle {
-	inUTC := func(e lot.Entry) lot.Entry {
-		e.Since = e.Since.UTC()
-		return e
-	}
-	return lot.Vehicle{Plate: v.Plate, Entry: inUTC(v.Entry), Conflicts: mapSlice(v.Conflicts, inUTC)}
+	return append(o, field{"vehicles", []lot.Vehicle{}})
 }

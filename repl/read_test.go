@@ -65,17 +65,21 @@ func TestReadHoldsOneRowAtATime(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := larry.node.Read()
-			var all []lot.Vehicle
+			var all []object
 			for _, v := range which.vehicles(r) {
 				if len(all) < which.limit {
-					all = append(all, vehicleDocument(v))
+					all = append(all, object{
+						{"plate", v.Plate}, {"gate", v.Gate}, {"node", v.Node}, {"since", formatTimestamp(v.Since)}, {"conflicts", v.Conflicts},
+					})
 				}
 			}
 			var parts bytes.Buffer
 			out := bufio.NewWriter(&parts)
 			writeReading(out, "larry", r, which)
 			out.Flush()
-			if want := encode(t, readingDocument("larry", r, all)); parts.String() != want+"\n" {
+			whole := readingDocument("larry", r)
+			whole[len(whole)-1].value = all
+			if want := encode(t, whole); parts.String() != want+"\n" {
 				t.Errorf("read %v: the document begins with %.300s", args, &parts)
 			}
 		}

@@ -1,7 +1,8 @@
 package repl
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"io"
 
 	"parking/lot"
@@ -11,60 +12,61 @@ import (
 type readingStream struct {
 	node, ledger string
 	age          float64 // in seconds
-	spaces       struct{ Total int }
+	spaces       struct {
+		Total int `json:"total"`
+	}
 
 	count int   // vehicles yielded so far
 	err   error // the error that ended the iteration, if any
 
 	source  io.Reader
-	decoder *json.Decoder
+	decoder *jsontext.Decoder
 }
 
 // openReading decodes the fields before the first vehicle.
 func openReading(source io.Reader) (*readingStream, error) {
-	r := &readingStream{source: source, decoder: json.NewDecoder(source)}
-	fields := map[json.Token]any{
+	r := &readingStream{source: source, decoder: jsontext.NewDecoder(source)}
+	fields := map[string]any{
 		"node":        &r.node,
 		"ledger":      &r.ledger,
 		"age_seconds": &r.age,
 		"spaces":      &r.spaces,
 	}
 	for {
-		token, err := r.decoder.Token()
+		token, err := r.decoder.ReadToken()
 		if err != nil {
 			return nil, err
 		}
-		switch token {
-		case json.Delim('{'), "vehicles":
-		case json.Delim('['):
+		switch name := token.String(); {
+		case token.Kind() == '[':
 			return r, nil
+		case token.Kind() == '{', name == "vehicles":
+		case fields[name] != nil:
+			err = json.UnmarshalDecode(r.decoder, fields[name])
 		default:
-			value, isKnown := fields[token]
-			if !isKnown {
-				value = new(json.RawMessage)
-			}
-			if err := r.decoder.Decode(value); err != nil {
-				return nil, err
-			}
+			err = r.decoder.SkipValue()
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 }
 
-func (r *readingStream) hasVehicle() bool { return r.decoder.More() }
+// isEmpty is false on truncated input, so that vehicles reports the error.
+func (r *readingStream) isEmpty() bool { return r.decoder.PeekKind() == ']' }
 
-// vehicles is a single-use iterator. Check r.err after ranging over it.
-func (r *readingStream) vehicles(yield func(lot.Vehicle) bool) {
-	for r.hasVehicle() {
-		var v lot.Vehicle
-		r.err = r.decoder.Decode(&v)
-		if r.err != nil || !yield(v) {
+// vehicles is a single-use iterator.
+func (r *readingStream) vehicles(yield func(lot.Vehicle, error) bool) {
+	var v lot.Vehicle
+	for !r.isEmpty() {
+		v = lot.Vehicle{}
+		r.err = json.UnmarshalDecode(r.decoder, &v)
+		if !yield(v, r.err) || r.err != nil {
 			return
 		}
 		r.count++
 	}
-	// hasVehicle is also false on truncated input, so read the closing bracket, then drain the source for a late error.
-	_, r.err = r.decoder.Token()
-	if r.err == nil {
-		_, r.err = io.Copy(io.Discard, r.source)
+	if _, r.err = io.Copy(io.Discard, r.source); r.err != nil { // the node may still fail after the last vehicle
+		yield(lot.Vehicle{}, r.err)
 	}
 }

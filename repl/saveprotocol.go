@@ -31,6 +31,12 @@ func answerSaveQuery(c *call) (answer, error) {
 	return answer{document: object{{"doubt", doubt}}}, nil
 }
 
+func (c *call) queryCutOff() (bool, error) {
+	var source struct{ Doubt string }
+	err := c.query(saveQuery, &source)
+	return source.Doubt == isCutOff, err
+}
+
 // A nodeVersion is the answer to versionQuery.
 type nodeVersion struct {
 	Incarnation string

@@ -8,13 +8,12 @@ import (
 
 	"parking/lot"
 	"parking/repl/lotfile"
-	"parking/repl/safefile"
 )
 
-// saveReading pipes the node's copy of the lot into file, without buffering it. The file is replaced only on success. The
-// returned stream has been consumed, but still holds the header fields and the count. If the copy is empty, a non-nil
-// noMajority is returned instead.
-func (c *call) saveReading(file lotFile, noMajority error) (*readingStream, error) {
+// saveReading pipes the node's copy of the lot to store, without buffering it. store gets a function that writes the saved
+// lot, and a version whose changes that lot has. The returned stream has been consumed, but still holds the header fields and
+// the count. If the copy is empty, a non-nil noMajority is returned instead.
+func (c *call) saveReading(noMajority error, store func(write func(io.Writer) error, ours nodeVersion) error) (*readingStream, error) {
 	var gates struct{ Gates []struct{} }
 	if err := c.query("gates", &gates); err != nil {
 		return nil, err
@@ -37,7 +36,7 @@ func (c *call) saveReading(file lotFile, noMajority error) (*readingStream, erro
 	if err != nil {
 		return nil, err
 	}
-	if noMajority != nil && !r.hasVehicle() {
+	if noMajority != nil && r.isEmpty() {
 		return nil, noMajority
 	}
 	after, err := c.queryVersion()
@@ -52,31 +51,17 @@ func (c *call) saveReading(file lotFile, noMajority error) (*readingStream, erro
 		Spaces:   r.spaces.Total,
 		Gates:    len(gates.Gates),
 	}
-	write := func(w io.Writer) error {
-		err := head.Write(w, r.vehicles, lotfile.MaxSize)
-		return cmp.Or(err, r.err)
-	}
-	whyKeep := func() string { return c.whyKeep(file, before) }
-	note, err := safefile.StreamWithBackup(file.name, file.path, 0o600, write, whyKeep) // only the user may read the plates
-	if note != "" {
-		c.printRemark("%s", note)
-	}
-	switch {
-	case r.err != nil:
-		return nil, r.err
-	case err != nil:
-		return nil, lot.Refuse(lot.Refused, "cannot save the lot in %q: %v", file.name, err)
-	}
-	return r, nil
+	err = store(func(w io.Writer) error { return head.Write(w, r.vehicles, lotfile.MaxSize) }, before)
+	return r, cmp.Or(r.err, err)
 }
 
 // WriteLot writes n's own copy as a saved lot, even after n has stopped. It leaves out the time and the version, so equal copies
 // yield the same bytes. Write errors are left for the caller to detect.
 func WriteLot(w io.Writer, n Node) error {
 	r := n.Read()
-	vehicles := func(yield func(lot.Vehicle) bool) {
+	vehicles := func(yield func(lot.Vehicle, error) bool) {
 		for v := range r.Vehicles("") {
-			if !yield(vehicleDocument(v)) {
+			if !yield(v, nil) {
 				return
 			}
 		}

@@ -187,7 +187,7 @@ func TestAnswersForABrokenPromise(t *testing.T) {
 		t.Errorf("as JSON %s", doc)
 	}
 	r.Figures.Lost = 1
-	for _, want := range []string{`"began":"2026-01-02T12:03:01Z"`, `"lost":1`} {
+	for _, want := range []string{`"began":"2026-01-02T12:03:01.000000000Z"`, `"lost":1`} {
 		if doc := encode(t, verdictDocument(r)); !strings.Contains(doc, want) {
 			t.Errorf("the verdict as JSON is %s, want it to contain %s", doc, want)
 		}

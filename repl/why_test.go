@@ -40,8 +40,8 @@ func TestWhy(t *testing.T) {
 		got = regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllString(gary.json().mustExec("why TWICE"), "X")
 		got = viaPull.ReplaceAllString(got, "event")
 		exit := `{"node":"gary","incarnation":"X","seq":7}`
-		if !strings.HasPrefix(got, `{"plate":"TWICE","in":false,"dots":[{"node":"larry","incarnation":"X","seq":8,"at":"2000-01-01T00:01:00Z",`+
-			`"clock":"2000-01-01T00:01:00Z+0","kind":"entry","gate":3,"way":"event","state":"superseded","overtaken":false,"supersedes":[],"superseded_by":[`+exit+`]},`) ||
+		if !strings.HasPrefix(got, `{"plate":"TWICE","in":false,"dots":[{"node":"larry","incarnation":"X","seq":8,"at":"2000-01-01T00:01:00.000000000Z",`+
+			`"clock":"2000-01-01T00:01:00.000000000Z+0","kind":"entry","gate":3,"way":"event","state":"superseded","overtaken":false,"supersedes":[],"superseded_by":[`+exit+`]},`) ||
 			!strings.HasSuffix(got, `"superseded_by":[]}],"complete":true}`+"\n") {
 			t.Errorf("as JSON: %s", got)
 		}

@@ -3,6 +3,7 @@ package wait
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -10,6 +11,27 @@ import (
 // For sleeps for d. It returns false if ctx is done first.
 func For(ctx context.Context, d time.Duration) bool {
 	return Until(ctx, time.After(d))
+}
+
+// ErrAbandoned is returned by [Abandon] if the function is still running.
+var ErrAbandoned = errors.New("gave up waiting")
+
+// Abandon calls run, which may block in a system call that can't be cancelled, and returns its result. Once ctx is done, it
+// waits at most grace, and then leaves the goroutine behind.
+func Abandon(ctx context.Context, grace time.Duration, run func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- run() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(grace):
+		return ErrAbandoned
+	}
 }
 
 // Until blocks until it receives from c or c is closed. It returns false if ctx is done first.

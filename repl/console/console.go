@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -59,12 +60,22 @@ func New(t *Terminal, n Node) *Console {
 		Events:  c.showEvents.Store,
 		Expand:  t.ExpandHome,
 	}
+	if t.Scripted() && !slices.ContainsFunc(t.Files, isStdin) {
+		c.Shell.Stdin = os.Stdin
+	}
 	if t.Interactive() {
 		c.Shell.IsPrompt = true
 	} else {
 		c.Shell.ScriptWidth, _, _ = term.GetSize(int(os.Stdout.Fd())) // 0 for a pipe or a file
 	}
 	return c
+}
+
+// isStdin reports whether path leads to standard input, as /dev/stdin does.
+func isStdin(path string) bool {
+	in, _ := os.Stdin.Stat()
+	file, _ := os.Stat(path)
+	return os.SameFile(in, file)
 }
 
 // Run executes commands until input runs out, the user quits, a script fails or ctx is done. Pass the result to
@@ -76,20 +87,12 @@ func (c *Console) Run(ctx context.Context) error {
 // runUntil returns run's result, but waits at most grace once ctx is done, since a read from a pipe or terminal may
 // block forever. It then restores the terminal and abandons the goroutine.
 func runUntil(ctx context.Context, grace time.Duration, run func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- run() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(grace):
+	err := wait.Abandon(ctx, grace, run)
+	if errors.Is(err, wait.ErrAbandoned) {
 		prompt.Restore()
 		return context.Cause(ctx)
 	}
+	return err
 }
 
 func (c *Console) runCommands(ctx context.Context) error {
@@ -162,9 +165,7 @@ func (c *Console) runStdin(ctx context.Context) error {
 // readStdin executes stdin line by line. Redirected input stops at the first error, but a user at a terminal can retry.
 func (c *Console) readStdin(ctx context.Context) error {
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
-		in, _ := os.Stdin.Stat()
-		null, _ := os.Stat(os.DevNull)
-		if !c.isAttached() && os.SameFile(in, null) {
+		if !c.isAttached() && isStdin(os.DevNull) {
 			fmt.Fprintln(c.Remarks, `note: exiting because standard input is /dev/null; use "parking serve" to run in the background`)
 		}
 		return c.Shell.Run(ctx, "stdin", c.stdin)

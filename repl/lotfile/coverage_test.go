@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ func writeExample(t *testing.T) string {
 	}
 	s.Coverage = exampleChanges.Coverage()
 	var text strings.Builder
-	if err := s.Write(&text, slices.Values(s.Vehicles), MaxSize); err != nil {
+	if err := s.Write(&text, vehiclesOf(s), MaxSize); err != nil {
 		t.Fatal(err)
 	}
 	return text.String()

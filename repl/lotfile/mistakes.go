@@ -2,103 +2,23 @@ package lotfile
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
 
+	"parking/lot"
 	"parking/repl/spelling"
 )
 
-// This file locates and explains mistakes in a saved lot.
-
-// damagedHead matches the start of a saved lot even if an editor has mangled its quotes, spaces or "format" field.
-// Without that field, it requires either a ledger and vehicles, or the other fields in the order that "save" writes them.
-// Anything looser would also match logs, configuration files and other car parks' data.
-var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|` +
-	`^\W*\{(?:[^}]*\bledger\W+(?:crdt|raft)\b[^}]*\bvehicles\W*\[|[^}]*\bvehicles\W*\[.*\bledger\W+(?:crdt|raft)\b)|` +
-	`\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
-
-// describeForeignFile says what is wrong with a file that isn't a saved lot at all, and what to do instead.
-func describeForeignFile(name string, content []byte) string {
-	switch {
-	case len(bytes.TrimSpace(content)) == 0:
-		return `is empty; "load" reads only files that "save" has written`
-	case bytes.HasPrefix(bytes.TrimLeft(content, "\x00 \t\r\n"), []byte("{\x00")): // UTF-16 JSON, not just any binary file
-		return fmt.Sprintf("is not a saved lot: %v", spelling.CheckText(content))
-	case strings.EqualFold(filepath.Ext(name), ".park"):
-		return `is a scripted session; type "parking demo FILE" in a terminal to play it`
-	}
-	return `is not a saved lot, which "save" writes; ` +
-		`for a list of vehicles, write a "track_entry" command for each vehicle into a file, and type "source FILE"`
-}
-
-// lineAt returns the 1-based line number of text[at], whichever line endings text uses.
-func lineAt(text string, at int) int {
-	before := text[:at]
-	return 1 + max(strings.Count(before, "\n"), strings.Count(before, "\r"))
-}
-
-// findSyntaxError returns nil if content is valid JSON.
-func findSyntaxError(content []byte) (syntax *json.SyntaxError) {
-	if !json.Valid(content) { // twice as fast as Unmarshal
-		syntax, _ = errors.AsType[*json.SyntaxError](json.Unmarshal(content, new(struct{})))
-	}
-	return syntax
-}
-
-// endsEarly reports whether content is truncated JSON. Only a Decoder has a sentinel error for that.
-func endsEarly(content []byte) bool {
-	return errors.Is(json.NewDecoder(bytes.NewReader(content)).Decode(new(struct{})), io.ErrUnexpectedEOF)
-}
-
-// explainSyntaxError returns the offset and likely cause of a syntax error. For a multi-byte character, encoding/json
-// reports the last byte.
-func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason string) {
-	const longestValue = 80 // bytes to look back, since a string with a bad closing quote runs on to the next one
-	at = max(int(syntax.Offset)-1, 0)
-	if strings.HasPrefix(syntax.Error(), "invalid escape sequence") { // the offset is at its end, which may be on the next line
-		return max(strings.LastIndexByte(text[:at], '\\'), 0), syntax.Error()
-	}
-	for at > 0 && !utf8.RuneStart(text[at]) {
-		at--
-	}
-	r, size := utf8.DecodeRuneInString(text[at:])
-	before := strings.TrimSpace(text[:at])
-	lineStart := strings.LastIndexAny(text[:at], "\r\n") + 1
-	nearby := text[max(at-longestValue, lineStart) : at+size]
-	isClosingBracket := r == ']' || r == '}'
-	switch {
-	case strings.ContainsAny(nearby, spelling.DoubleQuotes):
-		return at, `it has typographic quotes; replace them by "`
-	case r >= utf8.RuneSelf && spelling.IsBlank(r):
-		return at, fmt.Sprintf("it has a no-break space or an invisible character (%U); remove it", r)
-	case r >= utf8.RuneSelf:
-		return at, fmt.Sprintf("%q is outside a string; put each string in plain double quotes", r)
-	case isClosingBracket && strings.HasSuffix(before, ","):
-		return len(before), syntax.Error() + "; remove the last comma of the list"
-	}
-	return at, syntax.Error()
-}
-
-// findField returns the value of an object's field, or the object itself if the field is missing.
-func findField(object gjson.Result, field string) gjson.Result {
-	found := object
-	for name, value := range object.ForEach {
-		if object.IsObject() && strings.EqualFold(name.Str, field) { // encoding/json ignores case too
-			found = value
-		}
-	}
-	return found
-}
+// This file explains mistakes in a saved lot.
 
 // fieldExamples holds a valid value for every field in the format, for use in error messages.
 var fieldExamples = map[string]string{
@@ -107,56 +27,147 @@ var fieldExamples = map[string]string{
 	"saved": `"2026-01-31T12:00:00Z"`, "ledger": `"crdt"`, "format": `"parking lot"`,
 }
 
-// unmarshalFields decodes a JSON object into v. If a field is missing, misspelt or of the wrong type, it returns the
-// field's name and an error that shows how to write it.
-func unmarshalFields(object []byte, v any, required ...string) (field string, _ error) {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(object, &fields) != nil {
-		value := strings.Join(strings.Fields(spelling.Printable(string(object))), " ")
-		return "", fmt.Errorf("%.40s is not an object such as {%q:%s}", value, required[0], fieldExamples[required[0]])
-	}
-	for _, want := range append(slices.Clip(required), "conflicts") {
-		isMissing := true
-		misspelt := ""
-		for _, name := range slices.Sorted(maps.Keys(fields)) {
-			switch {
-			case strings.EqualFold(name, want): // encoding/json ignores case too
-				isMissing = string(fields[name]) == "null"
-			case fieldExamples[name] == "" && spelling.DidYouMean(name, []string{want}, "") != "":
-				misspelt = name
-			}
-		}
-		switch {
-		case isMissing && misspelt != "":
-			return misspelt, fmt.Errorf("the field %q must be %q", misspelt, want)
-		case isMissing && want != "conflicts": // "conflicts" is optional
-			return want, fmt.Errorf("the field %q is missing; write it as in %[1]q:%s", want, fieldExamples[want])
-		}
-	}
-	err := json.Unmarshal(object, v)
+// explain adds the line and the likely cause to an error from decoding, which may be nil. vehicle is "" or comes from locate.
+func (p *parser) explain(err error, vehicle string) error {
 	if err == nil {
-		return "", nil
+		return nil
 	}
-	timeField := "saved"
-	if slices.Contains(required, "since") {
-		timeField = "since"
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		end := p.start + int64(len(bytes.TrimRight(p.text.Bytes(), "\r\n")))
+		return fmt.Errorf("ends too early in line %d, so a part of the lot is missing", p.lineAt(end))
 	}
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		if name := lastField(wrong.Field); name != timeField {
-			return name, fmt.Errorf("the field %q cannot be a %s; write it as in %[1]q:%[3]s", name, wrong.Value, fieldExamples[name])
-		}
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("has an error in line %d: %w", p.lineAt(syntax.ByteOffset), p.explainSyntax(syntax))
 	}
-	// Only times can cause other errors.
-	return timeField, fmt.Errorf("the field %q is not a time; write it as in %[1]q:%s", timeField, fieldExamples[timeField])
+	offset := p.decoder.InputOffset()
+	if errors.Is(err, errLongValue) {
+		err = errLongValue
+	} else if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		offset = wrong.ByteOffset
+		err = explainValue(wrong)
+	}
+	return fmt.Errorf("has an error in line %d%s: %w", p.lineAt(offset), vehicle, err)
 }
 
-// lastField returns the last known field name in an error path from encoding/json. Depending on the Go version, the path
-// may contain type names or indexes, and may keep the file's letter case.
-func lastField(path string) (field string) {
-	for name := range strings.SplitSeq(strings.ToLower(path), ".") {
-		if fieldExamples[name] != "" {
-			field = name
+// locate names the vehicle that is being decoded.
+func (p *parser) locate(plate lot.Plate) string {
+	if plate.Valid() {
+		return " at " + string(plate)
+	}
+	return fmt.Sprint(" at vehicle ", len(p.Vehicles)+1)
+}
+
+// explainSyntax recognizes the damage that editors and word processors do.
+func (p *parser) explainSyntax(syntax *jsontext.SyntacticError) error {
+	const longestValue = 80 // bytes to look back, since a string with a bad closing quote runs on to the next one
+
+	_, _ = io.CopyN(&p.text, p.source, utf8.UTFMax) // the decoder may have stopped within the character
+	before, after := p.cutAt(syntax.ByteOffset)
+	r, size := utf8.DecodeRune(after)
+	nearby := before[max(len(before)-longestValue, bytes.LastIndexAny(before, "\r\n")+1):]
+	if err := spelling.CheckText(after[:size]); err != nil {
+		return err
+	}
+	switch {
+	case errors.Is(syntax, jsontext.ErrDuplicateName):
+		return repeatedField(syntax.JSONPointer.LastToken())
+	case bytes.ContainsAny(nearby, spelling.DoubleQuotes), strings.ContainsRune(spelling.DoubleQuotes, r):
+		return errors.New(`it has typographic quotes; replace them by "`)
+	case r >= utf8.RuneSelf && spelling.IsBlank(r):
+		return fmt.Errorf("it has a no-break space or an invisible character (%U); remove it", r)
+	case r >= utf8.RuneSelf:
+		return fmt.Errorf("%q is outside a string; put each string in plain double quotes", r)
+	case r == ',' && bytes.IndexAny(bytes.TrimSpace(after[size:]), "]}") == 0:
+		return fmt.Errorf("%w; remove the last comma of the list", syntax.Err)
+	}
+	return syntax.Err
+}
+
+func repeatedField(name string) error {
+	return fmt.Errorf(`the field %.40q appears twice; merge the two, or put "},{" between vehicles`, name)
+}
+
+var kindNames = map[jsontext.Kind]string{
+	'"': "a string", '0': "a number", 't': "true", 'f': "false", '[': "a list", '{': "an object",
+}
+
+// explainValue describes a value that is valid JSON, but doesn't fit its field.
+func explainValue(wrong *json.SemanticError) error {
+	field := ""
+	for name := range wrong.JSONPointer.Tokens() {
+		if fieldExamples[strings.ToLower(name)] != "" {
+			field = strings.ToLower(name)
 		}
 	}
-	return field
+	problem := "cannot be " + kindNames[wrong.JSONKind]
+	switch {
+	case errors.Is(wrong, errTooManyConflicts):
+		return wrong.Err
+	case errors.Is(wrong, errNoZone):
+		problem = errNoZone.Error()
+	case field == "since", field == "saved":
+		problem = errNoTime.Error()
+	case field == "vehicles" && !strings.EqualFold(wrong.JSONPointer.LastToken(), field):
+		return fmt.Errorf(`%s is not an object such as {"plate":%s}`, kindNames[wrong.JSONKind], fieldExamples["plate"])
+	case wrong.JSONValue != nil:
+		problem = fmt.Sprintf("cannot be %.20s", wrong.JSONValue)
+	}
+	return fmt.Errorf("the field %q %s; write it as in %[1]q:%[3]s", field, problem, fieldExamples[field])
+}
+
+// explainVehicle looks for a missing or misspelt field in the vehicle that was just decoded, and falls back on err, which may
+// be nil.
+func (p *parser) explainVehicle(err error, vehicle string) error {
+	offsets := p.fieldOffsets()
+	field, wrong := checkFields(offsets, "plate", "gate", "node", "since", "conflicts")
+	if wrong != nil {
+		err = wrong
+	}
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("has an error in line %d%s: %w", p.lineOfField(field), vehicle, err)
+}
+
+// currentVehicle returns the text of the vehicle that was just decoded. Its Index is relative to the window.
+func (p *parser) currentVehicle() gjson.Result {
+	text, _ := p.cutAt(p.decoder.InputOffset())
+	start := max(bytes.IndexByte(text, '{'), 0)
+	object := gjson.ParseBytes(text[start:])
+	object.Index = start
+	return object
+}
+
+func (p *parser) fieldOffsets() map[string]int {
+	offsets := make(map[string]int)
+	for name, value := range p.currentVehicle().ForEach {
+		if value.Type != gjson.Null {
+			offsets[strings.ToLower(name.Str)] = value.Index
+		}
+	}
+	return offsets
+}
+
+// lineOfField returns the line of a field in the current vehicle, or the vehicle's first line if it has no such field.
+func (p *parser) lineOfField(name string) int {
+	return p.lineAt(p.start + int64(max(p.fieldOffsets()[name], p.currentVehicle().Index)))
+}
+
+// checkFields reports the first wanted field that an object lacks, and returns the name under which it is misspelt, if any.
+// The keys of present are in lowercase.
+func checkFields(present map[string]int, wanted ...string) (misspelt string, _ error) {
+	for _, want := range wanted {
+		if _, ok := present[want]; ok {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(present)) {
+			if fieldExamples[name] == "" && spelling.DidYouMean(name, []string{want}, "") != "" {
+				return name, fmt.Errorf("the field %.40q must be %q", name, want)
+			}
+		}
+		if want != "conflicts" { // the only optional one
+			return "", fmt.Errorf("the field %q is missing; write it as in %[1]q:%s", want, fieldExamples[want])
+		}
+	}
+	return "", nil
 }

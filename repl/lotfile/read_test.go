@@ -3,16 +3,18 @@ package lotfile
 import (
 	"bytes"
 	"embed"
-	"encoding/json"
+	"encoding/json/v2"
 	"fmt"
 	"io/fs"
+	"iter"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"parking/lot"
 )
 
 // exampleLot pins the format of a saved lot. Changing it requires a new format version. It has no checksum, which is
@@ -25,6 +27,13 @@ var exampleLot string
 //
 //go:embed testdata/releases
 var releasedLots embed.FS
+
+func vehiclesOf(s Lot) iter.Seq2[lot.Vehicle, error] {
+	return func(yield func(lot.Vehicle, error) bool) {
+		for i := 0; i < len(s.Vehicles) && yield(s.Vehicles[i], nil); i++ {
+		}
+	}
+}
 
 func TestLotsOfEarlierReleases(t *testing.T) {
 	paths, _ := fs.Glob(releasedLots, "testdata/releases/*") // go:embed guarantees at least one
@@ -58,7 +67,7 @@ func TestSavedLot(t *testing.T) {
 	}
 	var again strings.Builder
 	withChecksum := strings.TrimSuffix(exampleLot, "}\n") + `,"checksum":"17d2222369a3316638d5075cbb807349"}` + "\n"
-	if err := want.Write(&again, slices.Values(want.Vehicles), MaxSize); err != nil || again.String() != withChecksum {
+	if err := want.Write(&again, vehiclesOf(want), MaxSize); err != nil || again.String() != withChecksum {
 		t.Errorf("writing the example again: got %v and\n%s\nwant\n%s", err, &again, withChecksum)
 	}
 	windows, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(exampleLot, "\n", "\r\n"))
@@ -86,10 +95,10 @@ func TestSavedLot(t *testing.T) {
 		`"gates":4`:                {`"gates":0`, "has a wrong value in line 1: gates 0: a lot has 1 to "},
 		`"saved":"2026`:            {`"saved":"March`, `has an error in line 1: the field "saved" is not a time; write it as in "saved":"2026-`},
 		`"vehicles"`:               {`"vehicle"`, `has an error in line 1: the field "vehicle" must be "vehicles"`},
-		`"gates":4,"vehicles":`:    {`"vehicles":4,"cars":`, `has an error in line 1: the field "gates" is missing`},
+		`"gates":4,"vehicles":`:    {`"vehicles":4,"cars":`, `has an error in line 1: the field "vehicles" cannot be a number`},
 		`,"vehicles":`:             {`,"cars":`, `has an error in line 1: the field "vehicles" is missing; write it as in "vehicles":[]`},
 		`"vehicles":[`:             {`"vehicles":null,"cars":[`, `has an error in line 1: the field "vehicles" is missing`},
-		`{"plate":"Ü \"1\"",`:      {"[\n\"ABC 124\"],{", `has an error in line 3 at vehicle 2: [?"ABC 124"] is not an object such as {"plate":"ABC 123"}`},
+		`{"plate":"Ü \"1\"",`:      {"[\n\"ABC 124\"],{", `has an error in line 3 at vehicle 2: a list is not an object such as {"plate":"ABC 123"}`},
 		`Ü \"1\"`:                  {`ABC 123`, "in line 3: ABC 123 is in the list twice"},
 		`Ü`:                        {"\xdc", "has an error in line 3: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8"},
 		`2026-03-01T11:59:00Z`:     {`yesterday`, `has an error in line 3 at Ü "1": the field "since" is not a time; write it as in "since":"2026-`},
@@ -253,7 +262,7 @@ func TestBeginningOfSavedLot(t *testing.T) {
 	for text, want := range map[string]bool{
 		exampleLot: true, exampleLot[:30]: true, `{"a":[1,{}],"format":"parking lot","version":9`: true, `{"format":"parking lot"`: true,
 		"": false, "{": false, "{}": false, `[{"format":"parking lot"}]`: false, `{"a":`: false, `{"a" 1}`: false, `{"a":1,}`: false, `{"a":1,7:2}`: false,
-		`{"format":"parking"}`: false, `{"format":1}`: false, `{"a":{"format":"parking lot"}}`: false, `{"Format":"parking lot"}`: false,
+		`{"format":"parking"}`: false, `{"format":1}`: false, `{"a":{"format":"parking lot"}}`: false, `{"Format":"parking lot"}`: true,
 		`{"a":tru,"format":"parking lot"}`: true, `Dear Harry, {"format":"parking lot"}`: false,
 		"\u00a0" + exampleLot: true, `{"a":NaN,"format":"parking lot"}`: true,
 		`{"a":NULL,"format":"parking lot"}`: true, `{"a":Infinity,"format":"parking lot"}`: true,
