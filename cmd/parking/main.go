@@ -15,8 +15,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"parking/cmd/internal/host"
+	"parking/lot"
 	"parking/repl"
 	"parking/repl/console"
 	"parking/repl/settings"
@@ -64,16 +66,38 @@ func run(ctx context.Context, args []string) int {
 		if !hasHint {
 			message += "; " + helpHint
 		}
+		err = lot.Refuse(lot.Usage, "%s", message)
 	}
-	if c.CommandPath() == "parking serve" {
-		_ = serve.Load(c.Flags(), env()) // after a flag error, the log format hasn't been loaded yet
-		if serve.LogFormat == settings.LogJSON {
-			serve.Logger(os.Stderr).Error(message)
-			return code
-		}
+	if len(serve.Sources) == 0 { // the error may have come before the settings were loaded
+		loadDespiteErrors(c.Flags(), args, serve.Sources)
+	}
+	if c.CommandPath() == "parking serve" && serve.LogFormat == settings.LogJSON {
+		serve.Logger(os.Stderr).Error(message)
+		return code
+	}
+	if wantsJSONFailure(c.Flags(), err) {
+		repl.WriteFailure(err, repl.Options{Format: repl.JSON}, os.Stdout, io.Discard)
 	}
 	fmt.Fprintf(os.Stderr, "parking: %s\n", message)
 	return code
+}
+
+// loadDespiteErrors loads the settings that come after a bad flag, since they may say how to report it.
+func loadDespiteErrors(flags *pflag.FlagSet, args []string, sources settings.Sources) {
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	_ = flags.ParseAll(args, func(f *pflag.Flag, value string) error {
+		_ = flags.Set(f.Name, value)
+		return nil
+	})
+	_ = sources.Load(flags, env())
+}
+
+// wantsJSONFailure reports whether a script is reading JSON answers. A stream of events just ends when its node does.
+func wantsJSONFailure(flags *pflag.FlagSet, err error) bool {
+	format, _ := flags.GetString("format")
+	runsCommands := flags.Lookup("command") != nil
+	endsEvents := flags.Arg(1) == "events" && errors.Is(err, repl.ErrGone)
+	return format == string(repl.JSON) && runsCommands && !endsEvents
 }
 
 // rootCommand builds the command tree. The caller supplies the settings for "parking serve" so that it can report a

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"parking/lot"
 	"parking/node/wait"
 	"parking/repl/attach"
 	"parking/repl/console"
@@ -18,23 +19,32 @@ import (
 	"parking/repl/settings"
 )
 
-// DialNode connects to a local node and waits until it is ready for commands. A zero timeout means no limit. It is for
-// subcommands such as "parking attach"; prefixes at a prompt go through [ConnectHere].
+// DialNode connects to a local node and waits until it is ready for commands. It is for subcommands such as "parking
+// attach"; prefixes at a prompt go through [ConnectHere].
+//
+// A user can wait without limit, and passes a zero timeout. A script may have started the node just now, so with a timeout,
+// DialNode also gives it a moment to appear.
 func DialNode(
 	ctx context.Context, env settings.Env, name, cluster string, timeout time.Duration,
 ) (*attach.Client, rundir.LiveNode, error) {
-	e, err := FindNode(env, name, cluster)
-	if err != nil {
-		return nil, e, err
+	begin := time.Now()
+	for {
+		var client *attach.Client
+		e, err := FindNode(env, name, cluster)
+		if err == nil {
+			client, err = dialReady(ctx, e, timeout)
+		}
+		mayBeStarting := timeout > 0 && errors.Is(err, lot.Unreachable) && time.Since(begin) < startTimeout
+		if !mayBeStarting || !wait.For(ctx, startPoll) {
+			return client, e, err
+		}
 	}
-	client, err := dialReady(ctx, e, timeout)
-	return client, e, err
 }
 
 func dialReady(ctx context.Context, e rundir.LiveNode, timeout time.Duration) (*attach.Client, error) {
 	client, err := attach.Dial(ctx, e.Socket)
 	if err != nil {
-		return nil, fmt.Errorf("%s does not answer: %w", e.Name, err)
+		return nil, lot.Refuse(lot.Unreachable, "%s does not answer: %v", e.Name, err)
 	}
 	if err := awaitReady(ctx, client.WaitsFor, e.Name, timeout, os.Stderr); err != nil {
 		client.Close()
@@ -46,6 +56,8 @@ func dialReady(ctx context.Context, e rundir.LiveNode, timeout time.Duration) (*
 const (
 	AttachTimeout = 30 * time.Second // how long "parking attach" waits for a node to be ready for a script
 	attachPoll    = 200 * time.Millisecond
+	startTimeout  = 2 * time.Second // how long it waits for a node that isn't there yet
+	startPoll     = 20 * time.Millisecond
 )
 
 // awaitReady polls waitsFor until it returns "", which means that the node is ready. Any other result is the reason for
@@ -71,7 +83,7 @@ func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, err
 		case err == nil && why == "":
 			return nil
 		case timeout > 0 && time.Since(begin) >= timeout:
-			return fmt.Errorf("%s is not ready after %v: %s", name, timeout, cmp.Or(why, "it does not answer"))
+			return lot.Refuse(lot.Unreachable, "%s is not ready after %v: %s", name, timeout, cmp.Or(why, "it does not answer"))
 		case err != nil:
 			return console.GoneError(name)
 		case why != printed && time.Since(begin) >= attachPoll && time.Since(printedAt) >= 5*time.Second:
@@ -94,7 +106,7 @@ func FindNodes(env settings.Env, name, cluster string) (found []rundir.LiveNode,
 	found = filter(all, want.Matches)
 	if len(found) == 0 {
 		if why := explainUnlisted(env, want); why != "" {
-			return nil, errors.New(why)
+			return nil, lot.Refuse(lot.Unreachable, "%s", why)
 		}
 	}
 	wanted := "node"
@@ -109,15 +121,19 @@ func FindNodes(env settings.Env, name, cluster string) (found []rundir.LiveNode,
 	inSeveralClusters := slices.ContainsFunc(found, func(e rundir.LiveNode) bool { return e.Cluster != found[0].Cluster })
 	switch {
 	case len(all) == 0:
-		return nil, fmt.Errorf("no %s is running on this machine%s; to start one, run: %s", wanted, whereLooked(env), start)
+		return nil, lot.Refuse(lot.Unreachable, "no %s is running on this machine%s; to start one, run: %s",
+			wanted, whereLooked(env), start)
 	case len(found) == 0:
-		return nil, fmt.Errorf("no %s is running on this machine%s; found %s", wanted, whereLooked(env), formatNodeNames(all))
+		return nil, lot.Refuse(lot.Unreachable, "no %s is running on this machine%s; found %s",
+			wanted, whereLooked(env), formatNodeNames(all))
 	case inSeveralClusters && name == "":
-		return found, fmt.Errorf("several clusters are running on this machine: %s; choose one with --cluster", formatNodeNames(found))
+		return found, lot.Refuse(lot.Usage, "several clusters are running on this machine: %s; choose one with --cluster",
+			formatNodeNames(found))
 	case inSeveralClusters:
-		return found, fmt.Errorf("several nodes are named %s: %s; choose one with --cluster", name, formatNodeNames(found))
+		return found, lot.Refuse(lot.Usage, "several nodes are named %s: %s; choose one with --cluster",
+			name, formatNodeNames(found))
 	case name != "" && len(found) > 1:
-		return found, fmt.Errorf("several nodes in cluster %s are named %s but have different cookies; "+
+		return found, lot.Refuse(lot.Usage, "several nodes in cluster %s are named %s but have different cookies; "+
 			`stop one (the newest is process %d), or type "%[2]s>" at another node's prompt in the lot you want`,
 			found[0].Cluster, name, slices.MaxFunc(found, byStart).PID)
 	}
@@ -128,7 +144,7 @@ func FindNodes(env settings.Env, name, cluster string) (found []rundir.LiveNode,
 func FindNode(env settings.Env, name, cluster string) (rundir.LiveNode, error) {
 	found, err := FindNodes(env, name, cluster)
 	if name == "" && len(found) > 1 {
-		err = fmt.Errorf("several nodes are running on this machine: %s; specify one by name", formatNodeNames(found))
+		err = lot.Refuse(lot.Usage, "several nodes are running on this machine: %s; specify one by name", formatNodeNames(found))
 	}
 	if err != nil {
 		return rundir.LiveNode{}, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parking/lot"
 	"parking/node"
 	"parking/node/member"
 	"parking/repl/rundir"
@@ -34,7 +35,7 @@ func (h *Node) CheckLot(ctx context.Context) error {
 	case !s.HasCommand():
 		return nil
 	}
-	return fmt.Errorf("this script has found no lot to join: %s; to start a separate lot, pass --discover none", why)
+	return lot.Refuse(lot.Unreachable, "this script has found no lot to join: %s; to start a separate lot, pass --discover none", why)
 }
 
 // needsCompany reports whether this is a script that can get a lot only from the other nodes on this host.
