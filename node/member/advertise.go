@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -15,10 +16,10 @@ var (
 // AdvertisedAddr returns the address that a node listening on ip should advertise. That is ip itself unless it is a
 // wildcard such as 0.0.0.0, in which case AdvertisedAddr picks the local address of the same family that other hosts
 // are most likely to reach, falling back to loopback. isGuess reports that the result is probably unreachable from
-// other hosts.
-func AdvertisedAddr(ip netip.Addr) (_ netip.Addr, isGuess bool) {
+// other hosts. It fails only if it can't list the interfaces and there is no default route either.
+func AdvertisedAddr(ip netip.Addr) (_ netip.Addr, isGuess bool, _ error) {
 	if !ip.IsUnspecified() {
-		return ip, false
+		return ip, false, nil
 	}
 	outside := documentationIPv6
 	loopback := netip.IPv6Loopback()
@@ -27,10 +28,15 @@ func AdvertisedAddr(ip netip.Addr) (_ netip.Addr, isGuess bool) {
 		loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	source, _ := SourceAddr(outside) // invalid if there is no default route
-	if a, isGuess := chooseAddr(hostAddrs(), source, ip.Is4()); a.IsValid() {
-		return a, isGuess
+	all, err := hostAddrs()
+	if err != nil && !source.IsGlobalUnicast() {
+		return netip.Addr{}, true, fmt.Errorf("cannot list network interfaces: %w", err)
 	}
-	return loopback, true
+	if err != nil { // hardened systemd units forbid netlink
+		return source, false, nil
+	}
+	best, isGuess := chooseAddr(all, source, ip.Is4())
+	return cmp.Or(best, loopback), isGuess, nil
 }
 
 type interfaceAddr struct {
@@ -38,17 +44,18 @@ type interfaceAddr struct {
 	flags net.Flags
 }
 
-func hostAddrs() (all []interfaceAddr) {
-	interfaces, _ := net.Interfaces()
+func hostAddrs() (all []interfaceAddr, _ error) {
+	interfaces, err := net.Interfaces()
 	for _, i := range interfaces {
-		addrs, _ := i.Addrs()
+		addrs, addrErr := i.Addrs()
+		err = cmp.Or(err, addrErr)
 		for _, a := range addrs {
 			if p, err := netip.ParsePrefix(a.String()); err == nil {
 				all = append(all, interfaceAddr{p, i.Flags})
 			}
 		}
 	}
-	return all
+	return all, err
 }
 
 // chooseAddr returns the address that other hosts are most likely to reach, or the zero Addr if none qualifies. source

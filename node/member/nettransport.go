@@ -35,6 +35,11 @@ type netTransport struct {
 // Listen returns a [Transport] bound to the given UDP and TCP port. If port is 0, it picks one that is free for both.
 // log may be nil. A Transport serves one node, and can't be reopened after Shutdown.
 func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
+	bindIP, _ := netip.AddrFromSlice(ip)
+	advertised, _, err := AdvertisedAddr(bindIP.Unmap())
+	if err != nil {
+		return nil, err
+	}
 	udp, tcp, err := bind(ip, port)
 	// The kernel picks a free TCP port, but the same UDP port may be taken.
 	for try := 0; err != nil && port == 0 && try < 10; try++ {
@@ -46,8 +51,6 @@ func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	bindIP, _ := netip.AddrFromSlice(ip)
-	advertised, _ := AdvertisedAddr(bindIP.Unmap())
 	t := &netTransport{
 		advertised: advertised.AsSlice(),
 		port:       tcp.Addr().(*net.TCPAddr).Port,

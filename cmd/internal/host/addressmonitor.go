@@ -145,7 +145,7 @@ func (m *addressMonitor) problem() string {
 // advertisedAddr returns the address that a node bound to ip would advertise, or the zero Addr if other hosts are
 // unlikely to reach it.
 func advertisedAddr(ip netip.Addr) netip.Addr {
-	if a, isGuess := member.AdvertisedAddr(ip); !isGuess && !a.IsLoopback() {
+	if a, isGuess, _ := member.AdvertisedAddr(ip); !isGuess && !a.IsLoopback() {
 		return a
 	}
 	return netip.Addr{}
