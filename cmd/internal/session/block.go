@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/yuin/goldmark/v2/ast"
@@ -38,11 +39,16 @@ type block struct {
 func readPage(file string, source []byte) (root ast.Node, blocks []block, err error) {
 	root = markdown.New().Parse(source)
 	openers := findOpeners(source)
-	// discard drops the matching openers in source[from:to] and reports whether there were any.
-	discard := func(from, to int, is func(opener) bool) bool {
-		count := len(openers)
-		openers = slices.DeleteFunc(openers, func(o opener) bool { return from <= o.offset && o.offset < to && is(o) })
-		return len(openers) < count
+	// discard marks the matching openers in source[from:to] as known, and reports whether there were any.
+	discard := func(from, to int, is func(opener) bool) (found bool) {
+		first := sort.Search(len(openers), func(i int) bool { return openers[i].offset >= from })
+		for i := first; i < len(openers) && openers[i].offset < to; i++ {
+			if is(openers[i]) {
+				openers[i].isKnown = true
+				found = true
+			}
+		}
+		return found
 	}
 	always := func(opener) bool { return true }
 	err = walk(root, func(n ast.Node) (err error) {
@@ -62,8 +68,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 			isClosed := strings.HasPrefix(strings.TrimLeft(string(next), "> \t"), fence)
 			if strings.EqualFold(languageOf(n, source), sessionFence) {
 				discard(begin, end, always)
-				atEOF := len(bytes.TrimSpace(source[end:])) == 0
-				b, err = readFenced(n, source, isClosed || atEOF)
+				b, err = readFenced(n, source, isClosed || len(bytes.TrimSpace(source[end:])) == 0) // or open until the end
 			} else if isClosed { // an example, unless it was left open and swallowed a session block with the same fence
 				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, fence) })
 			}
@@ -85,6 +90,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 		}
 		return nil
 	})
+	openers = slices.DeleteFunc(openers, func(o opener) bool { return o.isKnown })
 	if err == nil && len(openers) > 0 {
 		err = &repl.LineError{Source: file, Line: lineAt(source, openers[0].offset), Err: openers[0].explain()}
 	}

@@ -62,7 +62,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 	if c.resumer != "" {
 		resume = ResumeAfter(ctx, p.cfg.Resume, p.nodes.Shell(c.resumer), c.node)
 	}
-	needsDocument := len(want) > 0 && len(want[0].expectedRows) == 0
+	needsDocument := len(want) > 0 && want[0].expectedRows == nil
 	got, err := c.run(ctx, p, needsDocument)
 	for reads := 1; err == nil && reads < maxReads && c.shouldRetryRead(got, want); reads++ {
 		got, err = c.run(ctx, p, needsDocument)
@@ -129,7 +129,7 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 // update rewrites the expectations that the answer doesn't meet, and reports every change in a note.
 func (p *player) update(got answer, want []expectation) error {
 	correct := correctRows
-	if len(want[0].expectedRows) == 0 {
+	if want[0].expectedRows == nil {
 		correct = correctFields
 	}
 	corrections, err := correct(want, got, &p.state)

@@ -98,7 +98,7 @@ func findGaps(expected []expectation, rows []string) (gaps []gap) {
 		m := x.findRows(rows, g.from)
 		if m.missing != "" {
 			g.wrong = append(g.wrong, x)
-			g.missing = append(g.missing, x.expectedRows...)
+			g.missing = slices.AppendSeq(g.missing, x.expectedRows)
 			continue
 		}
 		if len(g.wrong) > 0 {

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,11 +16,11 @@ import (
 // An expectation is an indented line below a command. It asserts either that a row (a line of the answer) contains
 // certain words, or that a JSON field has a certain value.
 type expectation struct {
-	line         int      // line number
-	text         string   // without indentation or raftPrefix
-	isForRaft    bool     // the line had raftPrefix
-	expectedRows []string // one row, or several expanded from a range such as 1-4
-	field                 // set only if expectedRows is empty
+	line         int              // line number
+	text         string           // without indentation or raftPrefix
+	isForRaft    bool             // the line had raftPrefix
+	expectedRows iter.Seq[string] // one row, or several from a range such as 1-4
+	field                         // set only if expectedRows is nil
 }
 
 const (
@@ -39,7 +40,7 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	row := strings.ReplaceAll(strings.Join(words, " "), "…", anyWords) // undo a word processor's autocorrection
 	m := numberRange.FindStringSubmatch(words[0])
 	if m == nil {
-		e.expectedRows = []string{row}
+		e.expectedRows = slices.Values([]string{row})
 		return e, nil
 	}
 	first, _ := strconv.Atoi(m[1])
@@ -47,8 +48,12 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	if first > last {
 		return e, fmt.Errorf("the range %s is backwards; write %s-%s, or quote it if it isn't a range", words[0], m[2], m[1])
 	}
-	for n := first; n <= last; n++ {
-		e.expectedRows = append(e.expectedRows, strconv.Itoa(n)+strings.TrimPrefix(row, words[0]))
+	e.expectedRows = func(yield func(string) bool) { // lazily, since a short line can stand for 999 rows
+		for n := first; n <= last; n++ {
+			if !yield(strconv.Itoa(n) + strings.TrimPrefix(row, words[0])) {
+				return
+			}
+		}
 	}
 	return e, nil
 }
@@ -62,7 +67,7 @@ type rowMatch struct {
 // findRows matches the expected rows against rows[from:]. They must appear in order but need not be adjacent.
 func (e expectation) findRows(rows []string, from int) rowMatch {
 	m := rowMatch{first: from, next: from}
-	for _, want := range e.expectedRows {
+	for want := range e.expectedRows {
 		i := findRow(rows, m.next, bareWords(want))
 		if i < 0 {
 			m.missing = want
@@ -115,7 +120,7 @@ func (a answer) check(expected []expectation) (matched int, err error) {
 	rows := strings.Split(a.text, "\n")
 	next := 0
 	for _, e := range expected {
-		if len(e.expectedRows) == 0 {
+		if e.expectedRows == nil {
 			if seen, ok := e.compare(a.document); !ok {
 				seen += "\n" + shorten(strings.TrimSpace(a.document))
 				return matched, &mismatchError{line: e.line, what: "unexpected answer", expected: e.text, seen: seen}

@@ -85,7 +85,7 @@ func newField(text string) (field, error) {
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			reason = "it is incomplete"
 		}
-		return field{}, fmt.Errorf(`%.40s is not valid JSON (%s); strings need double quotes, as in .code = "full"`, right, reason)
+		return field{}, fmt.Errorf(`%.40s is not valid JSON (%.80s); strings need double quotes, as in .code = "full"`, right, reason)
 	}
 	f.before = strings.TrimSuffix(text, right)
 	f.after = strings.ReplaceAll(valid[value.InputOffset():], anyValueJSON, anyWords)

@@ -30,8 +30,8 @@ func (p *parser) parsePage(source []byte) error {
 			heading = headingText(n, source)
 			p.script.Title = cmp.Or(p.script.Title, heading)
 		}
-		if _, ok := n.(*ast.HTMLBlock); ok && bytes.HasPrefix(source[n.Pos():], []byte(subjectPrefix)) {
-			_ = p.script.parseSubject(string(source[n.Pos():])) // outside a lesson, this may be an unrelated comment
+		if html, ok := n.(*ast.HTMLBlock); ok && bytes.HasPrefix(source[n.Pos():], []byte(subjectPrefix)) {
+			_ = p.script.parseSubject(strings.TrimSpace(html.Value.Str(source))) // outside a lesson, this may be an unrelated comment
 		}
 		if len(blocks) == 0 || blocks[0].node != n {
 			return nil

@@ -16,6 +16,7 @@ type opener struct {
 	delim   string // code fence or start of a comment
 	word    string // "parking" or a near miss
 	isExact bool   // word is "parking" and on the same line as delim
+	isKnown bool   // the AST accounts for it
 }
 
 var (
@@ -45,7 +46,7 @@ func findOpeners(source []byte) (all []opener) {
 		isExplicit := isExact && delim == commentBegin
 		hasExpectation := isExact && indentedLine.Match(body)
 		if isExplicit || hasExpectation || stepLine.Match(body) {
-			all = append(all, opener{m[0], delim, word, isExact})
+			all = append(all, opener{offset: m[0], delim: delim, word: word, isExact: isExact})
 		}
 	}
 	return all
@@ -54,8 +55,8 @@ func findOpeners(source []byte) (all []opener) {
 // explain returns an error that tells the author why o didn't start a block.
 func (o opener) explain() error {
 	if !o.isExact || strings.ContainsAny(o.delim, "{.–—") {
-		return fmt.Errorf("the steps after %q would be skipped; start the block with ```%s or <!--%[2]s", o.delim+o.word, sessionFence)
+		return fmt.Errorf("the steps after %.40q would be skipped; start the block with ```%s or <!--%[2]s", o.delim+o.word, sessionFence)
 	}
-	return fmt.Errorf("this %s%s doesn't start a Markdown block, so its steps would be skipped; "+
+	return fmt.Errorf("this %.20s%s doesn't start a Markdown block, so its steps would be skipped; "+
 		"put it on its own line after a blank line, and close any block above it", o.delim, o.word)
 }

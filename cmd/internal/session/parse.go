@@ -20,6 +20,8 @@ import (
 const (
 	// maxScriptSize is in bytes.
 	maxScriptSize = 1 << 20
+	// maxLines bounds memory, since even a blank line takes hundreds of bytes once parsed.
+	maxLines = 100_000
 	// raftPrefix marks an expectation or prose that applies only under Raft.
 	raftPrefix = "raft:"
 )
@@ -34,8 +36,8 @@ func Parse(file string, r io.Reader) (*Script, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > maxScriptSize {
-		return nil, fmt.Errorf("%s is larger than %d bytes; split it into several sessions", file, maxScriptSize)
+	if len(text) > maxScriptSize || bytes.Count(text, []byte("\n")) > maxLines {
+		return nil, fmt.Errorf("%s is larger than %d bytes or %d lines; split it into several sessions", file, maxScriptSize, maxLines)
 	}
 	p := newParser(file, string(text))
 	script := p.script
@@ -129,20 +131,17 @@ func (p *parser) addLine(l line) { p.script.lines = append(p.script.lines, l) }
 // addProse adds a line of commentary. A line with raftPrefix splits its paragraph into two alternatives: the lines
 // above it are for the CRDT ledger, and the rest for Raft.
 func (p *parser) addProse(n int, text string) {
-	paragraph := len(p.script.lines)
-	for paragraph > 0 && p.script.lines[paragraph-1].Prose != "" {
-		paragraph--
-	}
 	l := line{number: n, Scene: Scene{Prose: text}}
-	above := p.script.lines[paragraph:]
+	lines := p.script.lines
 	if rest, isForRaft := strings.CutPrefix(text, raftPrefix); isForRaft {
 		l.Prose = strings.TrimSpace(rest)
 		l.ledger = node.RaftLedger
-		for i := range above {
-			above[i].ledger = node.Ledger
+		// Stop at lines that an earlier raftPrefix has marked.
+		for i := len(lines) - 1; i >= 0 && lines[i].Prose != "" && lines[i].ledger != node.Ledger; i-- {
+			lines[i].ledger = node.Ledger
 		}
-	} else if len(above) > 0 {
-		l.ledger = above[len(above)-1].ledger
+	} else if last := len(lines) - 1; last >= 0 && lines[last].Prose != "" {
+		l.ledger = lines[last].ledger
 	}
 	p.script.Title = cmp.Or(p.script.Title, l.Prose)
 	p.command = nil

@@ -137,7 +137,7 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 	}
 	lastFlags, started := p.flags[names[0]]
 	if restart && !started {
-		return nil, fmt.Errorf(`can't restart %.40q because it was never started; write: start %[1]s`, names[0])
+		return nil, fmt.Errorf(`can't restart %.40q because it was never started; write: start %.40[1]s`, names[0])
 	}
 	if restart && len(flags) == 0 {
 		flags = lastFlags
@@ -197,9 +197,10 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 	if len(splitWords(typed)) == 0 {
 		return c, fmt.Errorf(`missing command after "%s>"; add one, as in "%[1]s> read"`, node)
 	}
-	for _, other := range slices.Sorted(maps.Keys(p.running)) {
-		if p.paused[node] && !p.paused[other] {
-			c.resumer = other
+	if p.paused[node] {
+		names := slices.Sorted(maps.Keys(p.running))
+		if i := slices.IndexFunc(names, func(other string) bool { return !p.paused[other] }); i >= 0 {
+			c.resumer = names[i]
 			p.paused[node] = false
 		}
 	}
@@ -232,5 +233,5 @@ func (p *parser) checkRunning(node string) error {
 		return fmt.Errorf("no nodes are running at this point; start %.40q first", node)
 	}
 	names := strings.Join(slices.Sorted(maps.Keys(p.running)), ", ")
-	return fmt.Errorf("%.40q is not running at this point; start it first, or use a running node: %s", node, names)
+	return fmt.Errorf("%.40q is not running at this point; start it first, or use a running node: %.200s", node, names)
 }

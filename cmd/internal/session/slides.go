@@ -29,9 +29,11 @@ func (s *Script) InSlides(ledger string) *Script {
 
 // cutRun removes and returns the run of matching lines that starts at index from. A negative index removes nothing.
 func cutRun(lines *[]line, from int, belongs func(line) bool) (run []line) {
-	for from >= 0 && from < len(*lines) && belongs((*lines)[from]) {
-		run = append(run, (*lines)[from])
-		*lines = slices.Delete(*lines, from, from+1)
+	for i := from; i >= 0 && i < len(*lines) && belongs((*lines)[i]); i++ {
+		run = append(run, (*lines)[i])
+	}
+	if len(run) > 0 {
+		*lines = slices.Delete(*lines, from, from+len(run))
 	}
 	return run
 }

@@ -77,7 +77,7 @@ func (s sourceLines) replace(x expectation, texts []string) {
 	indent := content[:begin]
 	trailing := content[begin+len(x.text):]
 	updated := indent + texts[0]
-	if len(x.expectedRows) > 0 { // a field's new text already has the comment
+	if x.expectedRows != nil { // a field's new text already has the comment
 		_, comment := cutComment(x.text)
 		if row, _ := cutComment(texts[0] + comment); row != texts[0] { // a quote in the comment pairs up with one in the row
 			comment = strings.ReplaceAll(doubleQuotes.Replace(comment), `"`, "'")

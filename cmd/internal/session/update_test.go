@@ -283,7 +283,7 @@ func FuzzUpdate(f *testing.F) {
 		}
 		want := 0
 		for _, x := range c.expected {
-			want += len(x.expectedRows)
+			want += len(slices.Collect(x.expectedRows))
 		}
 		if got < want {
 			t.Fatalf("updating from the answer %q left %d checks, want at least %d:\n%s", shown, got, want, text)
