@@ -15,9 +15,8 @@ func attachCommand() *cobra.Command {
 	t := settings.TerminalFlags{Env: env()}
 	var cluster string
 	c := &cobra.Command{
-		Use:               "attach [NAME [events]]",
-		ValidArgsFunction: completeNode,
-		Short:             "open a prompt on a local node, or print its events",
+		Use:   "attach [NAME [events]]",
+		Short: "open a prompt on a local node, or print its events",
 		Long: `attach opens a prompt on a node that is running on this machine. Add "events"
 after the name to stream the node's events instead, until you press Ctrl-C.`,
 		Example: "  parking attach larry\n  parking attach larry -c \"await members 3\"\n  parking attach larry events --format json",
