@@ -109,8 +109,9 @@ func compareCommand(sources settings.Sources) *cobra.Command {
 	d := newDemo(sources)
 	var ack int
 	c := &cobra.Command{
-		Use:   "compare [FILE]",
-		Short: "play a session under both ledgers and compare the results",
+		Use:               "compare [FILE]",
+		ValidArgsFunction: completeSession,
+		Short:             "play a session under both ledgers and compare the results",
 		Long: `compare plays a session twice, with --ledger crdt and then with --ledger raft,
 and shows what each ledger gives its users and at what cost. FILE is any session
 that "parking demo" accepts.

@@ -17,9 +17,8 @@ import (
 func uiCommand() *cobra.Command {
 	var cluster string
 	c := &cobra.Command{
-		Use:               "ui [NAME]",
-		ValidArgsFunction: completeNode,
-		Short:             "open a local node's live page in your browser",
+		Use:   "ui [NAME]",
+		Short: "open a local node's live page in your browser",
 		Long: `ui prints the address of a node's live page and opens it in a browser, if one is
 available. The page shows what is happening on every node and has a prompt for
 each one. If you omit NAME, ui picks a node.`,
