@@ -207,6 +207,7 @@ func selectsRaft(args []string) bool {
 	flags := pflag.NewFlagSet("node", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	s.AddNodeFlags(flags)
+	settings.Normalize(flags)
 	_ = flags.Parse(args)
 	_ = s.Load(flags, process.InheritedEnv(s.Env))
 	return s.Ledger == node.RaftLedger

@@ -78,14 +78,6 @@ func wrapHelp(text string, width int) string {
 	return b.String()
 }
 
-// hideBoolValues makes the help list a boolean flag as --step rather than --step[=true|false]. pflag adds that suffix
-// if the value has an IsBoolFlag method, which the wrapper hides.
-func hideBoolValues(f *pflag.Flag) {
-	if f.Value.Type() == "bool" {
-		f.Value = struct{ pflag.Value }{f.Value}
-	}
-}
-
 // addHelp adds "help" and "help config", and post-processes cobra's help to group the flags and fit the window.
 func addHelp(root *cobra.Command, sources settings.Sources) {
 	write := root.HelpFunc()
@@ -94,7 +86,7 @@ func addHelp(root *cobra.Command, sources settings.Sources) {
 		var text bytes.Buffer
 		out := c.OutOrStdout()
 		c.SetOut(&text)
-		c.Flags().VisitAll(hideBoolValues)
+		settings.Normalize(c.Flags()) // again, or the --help that cobra has just added is listed as --help[=true|false]
 		write(c, args)
 		c.SetOut(out)
 		grouped := groupFlags(text.String(), c.LocalFlags())

@@ -13,11 +13,16 @@ import (
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
 	"parking/repl/spelling"
 )
 
 const maxConfigSize = 1 << 20 // in bytes
+
+// loadOptions keeps the cost of a file in proportion to its size. The library's check for repeated keys compares all pairs,
+// so repeatedKey replaces it, and by default a short list of aliases can expand to gigabytes.
+var loadOptions = yaml.Options(yaml.WithUniqueKeys(false), yaml.WithPlugin(loaderlimits.New(loaderlimits.AliasValue(32))))
 
 // configKeyPattern matches plausible setting names. Errors don't quote any other key, since it could be a secret.
 var configKeyPattern = regexp.MustCompile(`^[a-z][a-z_-]{0,23}$`)
@@ -79,7 +84,7 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 			values[name] = []string{n.Value}
 		case n.Kind == yaml.SequenceNode:
 			var list []string
-			if err := n.Decode(&list); err != nil {
+			if err := n.Load(&list, loadOptions); err != nil {
 				return nil, configFileError(path, text, err)
 			}
 			values[name] = list
@@ -110,10 +115,30 @@ func parseConfig(path string, text []byte) (settings map[string]yaml.Node, _ err
 			return nil, Usagef("%s: the settings are split across two YAML documents; remove the --- above line %d",
 				path, document.Content[0].Line)
 		}
-		if err := document.Decode(&settings); err != nil {
+		if key := repeatedKey(&document); key != nil {
+			return nil, Usagef("%s, line %d: this setting appears twice; keep one, or use a list such as [a, b] for join", path, key.Line)
+		}
+		if err := document.Load(&settings, loadOptions); err != nil {
 			return nil, configFileError(path, text, err)
 		}
 	}
+}
+
+// repeatedKey returns the first key under n that repeats another in its mapping, or nil.
+func repeatedKey(n *yaml.Node) *yaml.Node {
+	seen := make(map[string]bool)
+	for i, child := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 0 {
+			if seen[child.Value] {
+				return child
+			}
+			seen[child.Value] = true
+		}
+		if key := repeatedKey(child); key != nil {
+			return key
+		}
+	}
+	return nil
 }
 
 // configFileError turns a YAML error into a usage error that points to the offending line. The original message is

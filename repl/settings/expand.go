@@ -18,6 +18,9 @@ var ErrNoHome = errors.New("no home directory")
 // quotes alone, so Expand itself strips surrounding quotes and spaces and expands ~ and $VARIABLE. It rejects likely
 // mistakes rather than create an oddly named file. Any leading part of the path that already exists is taken literally.
 func (e Env) Expand(typed string) (string, error) {
+	if len(typed) > 4096 { // PATH_MAX on Linux
+		return "", fmt.Errorf("the path that starts with %.40q is too long; use a shorter one", typed)
+	}
 	path, err := e.ExpandHome(typed)
 	if err != nil {
 		return "", err
@@ -29,7 +32,7 @@ func (e Env) Expand(typed string) (string, error) {
 	rest = pathVariable.ReplaceAllStringFunc(spelling.Unquote(rest), func(reference string) string {
 		value := e.Get(strings.Trim(reference, "${}"))
 		if value == "" {
-			err = fmt.Errorf("the path %.200q contains %s, which is not set; set it or write out the full path", typed, reference)
+			err = fmt.Errorf("the path %.200q contains %.40s, which is not set; set it or write out the full path", typed, reference)
 		}
 		return value
 	})

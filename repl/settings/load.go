@@ -3,7 +3,6 @@ package settings
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -41,95 +40,118 @@ func (s Sources) SettingError(name string, err error) error {
 }
 
 // Load fills in the flags missing from the command line, preferring the environment to the config file, and records each
-// source in s. It returns the first error but keeps loading, because the caller needs --log-format to print that error.
+// source in s. The flags must have been passed to [Normalize]. It returns the first error but keeps loading, because the
+// caller needs --log-format to print that error.
 func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 	path := ""
 	if f := flags.Lookup("config"); f != nil {
+		_ = s.load(f, env, "", nil) // any single string is valid
 		path = f.Value.String()
-		if !f.Changed {
-			path = env.Get(EnvVariable("config"))
-		}
 	}
-	names := SettingNames(flags)
 	file, firstErr := readConfig(env, path)
-	slices.Sort(names)
-	for _, name := range names {
-		f := flags.Lookup(name)
-		values, inFile := file[name]
-		text, inEnv := env.Lookup(EnvVariable(name))
-		if name == "ui" && f.Value.Type() == "bool" {
-			text = uiAsBool(text)
-		}
-		if text == "" && name != "cookie" { // empty means unset, but Settings.Check must reject an empty cookie
-			inEnv = false
-		}
-		switch {
-		case f.Changed:
-			s[name] = "flag --" + name
-			continue
-		case name == "command" && flags.Changed("file"), name == "file" && flags.Changed("command"):
+	for _, name := range slices.Sorted(slices.Values(SettingNames(flags))) {
+		isExcluded := name == "command" && flags.Changed("file") || name == "file" && flags.Changed("command")
+		if isExcluded && !flags.Changed(name) {
 			continue // -c and -f are mutually exclusive, and the command line wins
-		case inEnv:
-			s[name] = "env " + EnvVariable(name)
-			values = []string{text}
-			if name == "join" {
-				values = strings.FieldsFunc(spelling.Unquote(text), func(r rune) bool { return r == ',' || r == ' ' })
-			}
-		case inFile:
-			s[name] = "file " + path
-		default:
-			continue
 		}
-		if err := setFlag(f, values); err != nil {
+		if err := s.load(flags.Lookup(name), env, path, file); err != nil {
 			firstErr = cmp.Or(firstErr, s.SettingError(name, err))
 		}
 	}
 	return firstErr
 }
 
-// uiAsBool adapts PARKING_UI for sub-commands whose --ui flag is a boolean. "off" becomes false. An address is meant for
-// nodes, so it counts as unset.
-func uiAsBool(text string) string {
-	switch value := spelling.Unquote(text); {
-	case value == ListenerOff:
-		return "false"
-	case parseListener("ui", value, new(netip.AddrPort)) == nil:
-		return ""
+// load sets f from the first source that has a value for it, without marking it as changed.
+func (s Sources) load(f *pflag.Flag, env Env, path string, file map[string][]string) error {
+	// Empty means unset, but Settings.Check must reject an empty cookie.
+	isUnset := func(text string) bool { return f.Name != "cookie" && len(words(f, text)) == 0 }
+	text, inEnv := env.Lookup(EnvVariable(f.Name))
+	if isUISwitch(f) && strings.Contains(text, ":") {
+		inEnv = false // an address is meant for nodes
 	}
-	return text
-}
-
-// setFlag assigns values from the environment or config file to f, without marking it as changed.
-func setFlag(f *pflag.Flag, values []string) (err error) {
-	// YAML leaves curly quotes in a value, and "docker run --env-file" leaves all quotes. Strip them except from the
-	// cookie, where they are significant, and from paths, which Env.Expand handles.
-	kind, _ := pflag.UnquoteUsage(f)
-	keepQuotes := kind == "SECRET" || kind == "FILE" || kind == "DIR"
-	if !keepQuotes {
-		for i, v := range values {
-			values[i] = spelling.Unquote(v)
-		}
+	values, inFile := file[f.Name]
+	if f.Name != "cookie" && f.Name != "data" { // Settings.Notes warns about an empty data
+		values = slices.DeleteFunc(values, isUnset)
+		inFile = len(values) > 0
 	}
-	if list, ok := f.Value.(pflag.SliceValue); ok {
-		return list.Replace(values)
+	switch {
+	case f.Changed:
+		s[f.Name] = "flag --" + f.Name
+		return nil
+	case inEnv && !isUnset(text):
+		s[f.Name] = "env " + EnvVariable(f.Name)
+		values = []string{text}
+	case inFile:
+		s[f.Name] = "file " + path
+	default:
+		return nil
 	}
-	if len(values) != 1 {
+	if len(values) != 1 && f.Value.Type() != "stringArray" {
 		return fmt.Errorf("invalid value for %s: expected a single value, not a list", f.Name)
 	}
-	text := values[0]
-	if f.Value.Type() == "int" { // force decimal, since pflag would parse 010 as octal
-		var n int
-		n, err = strconv.Atoi(text)
-		if err == nil {
-			text = strconv.Itoa(n)
+	for _, text := range values {
+		if f.Name == "command" {
+			text = spelling.Unquote(text) // only -c is verbatim
 		}
-	}
-	setErr := f.Value.Set(text)
-	if err != nil || setErr != nil {
-		return fmt.Errorf("invalid value %.40q for %s: expected %s", text, f.Name, ExpectedValue(f))
+		if err := f.Value.Set(text); err != nil {
+			return fmt.Errorf("invalid value %.40q for %s: expected %s", text, f.Name, ExpectedValue(f))
+		}
 	}
 	return nil
 }
+
+// Normalize makes the flags clean up each value before they parse it, so that it means the same on the command line, in a
+// variable and in the config file. Call it before parsing.
+func Normalize(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		f.Value = normalized{f.Value, f}
+		if f.DefValue == "[]" || f.DefValue == "0s" { // the help omits these only for pflag's own types
+			f.DefValue = ""
+		}
+	})
+}
+
+type normalized struct {
+	pflag.Value
+	flag *pflag.Flag
+}
+
+func (v normalized) Set(text string) error {
+	kind, _ := pflag.UnquoteUsage(v.flag)
+	if slices.Contains([]string{"SECRET", "COMMAND", "FILE", "DIR"}, kind) { // Env.Expand cleans up paths
+		return v.Value.Set(text)
+	}
+	all := words(v.flag, text)
+	if len(all) == 0 {
+		return v.Value.Set("") // so that --join "$TYPO" is rejected
+	}
+	for _, word := range all {
+		word = spelling.Unquote(word)
+		if isUISwitch(v.flag) && word == ListenerOff {
+			word = "false"
+		}
+		if v.Type() == "int" { // force decimal, since pflag would parse 010 as octal
+			n, err := strconv.Atoi(word)
+			if err != nil {
+				return err
+			}
+			word = strconv.Itoa(n)
+		}
+		if err := v.Value.Set(word); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// words unquotes a value, and splits it if it is a list of addresses. Shells and YAML leave curly quotes in a value, and
+// "docker run --env-file" leaves all quotes.
+func words(f *pflag.Flag, text string) []string {
+	return strings.FieldsFunc(spelling.Unquote(text), func(r rune) bool { return f.Name == "join" && (r == ',' || r == ' ') })
+}
+
+// isUISwitch reports whether f is the boolean --ui of sub-commands such as "parking demo".
+func isUISwitch(f *pflag.Flag) bool { return f.Name == "ui" && f.Value.Type() == "bool" }
 
 // ExpectedValue describes f's type for an error message. It returns "" for strings, which always parse.
 func ExpectedValue(f *pflag.Flag) string {
@@ -140,9 +162,9 @@ func ExpectedValue(f *pflag.Flag) string {
 // TypedFlags returns the flags that were passed on the command line, as --NAME=VALUE arguments.
 func TypedFlags(flags *pflag.FlagSet) (args []string) {
 	flags.Visit(func(f *pflag.Flag) {
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
+		values, err := flags.GetStringArray(f.Name)
+		if err != nil { // not a list
+			values = []string{f.Value.String()}
 		}
 		for _, v := range values {
 			args = append(args, "--"+f.Name+"="+v)

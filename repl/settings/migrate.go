@@ -7,13 +7,10 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// maxRepairs limits the work that a file can cause, since each repair parses it again.
-const maxRepairs = 50
-
 // migrate rewrites the forms that 0.8.0 accepted in a settings file but YAML 1.2 forbids. Only the parser can tell them
 // from the same characters inside a value, so it goes by the positions of errors. Line numbers don't change.
 func migrate(text []byte) []byte {
-	for range maxRepairs {
+	for budget := maxConfigSize; budget > 0; budget -= len(text) { // each repair parses the file again
 		var documents []yaml.Node
 		problem, ok := errors.AsType[*yaml.LoadError](yaml.Load(text, &documents, yaml.WithAllDocuments()))
 		if !ok || problem.Stage != yaml.ScannerStage {
