@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"parking/repl/settings"
 )
 
@@ -55,4 +58,18 @@ func TestDocumentedSettingsSuitEachSubCommand(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNumericFlagsAreDecimal(t *testing.T) {
+	eachCommand(rootCommand(newSettings(make(settings.Sources))), func(c *cobra.Command) {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if !strings.Contains(f.Value.Type(), "int") {
+				return
+			}
+			err := c.ParseFlags([]string{"--" + f.Name, "050"})
+			if got := f.Value.String(); got != "50" {
+				t.Errorf("%s --%s 050: got %s, %v; want 50", c.CommandPath(), f.Name, got, err)
+			}
+		})
+	})
 }

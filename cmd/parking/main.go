@@ -130,6 +130,7 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	root.SetOut(versionWriter{os.Stdout})
 	addHelp(root, sources)
 	addCompletion(root)
+	eachCommand(root, func(c *cobra.Command) { settings.Normalize(c.Flags()) })
 	return root
 }
 
