@@ -163,9 +163,10 @@ func configFileError(path string, text []byte, err error) error {
 // errorLine returns the line to check. A missing colon, quote or bracket is only noticed further down, so it prefers
 // the line on which the token or list began.
 func errorLine(err *yaml.LoadError, text []rune) int {
-	inToken := err.Stage == yaml.ScannerStage && err.ContextMark.Line > 1
-	context := string(text[min(err.ContextMark.Index, len(text)):])
-	inList := err.Stage == yaml.ParserStage && (strings.HasPrefix(context, "[") || strings.HasPrefix(context, "{"))
+	from := func(m yaml.Mark) string { return string(text[min(m.Index, len(text)):]) }
+	isTab := strings.HasPrefix(from(err.Mark), "\t") // noticed while scanning the value above it
+	inToken := err.Stage == yaml.ScannerStage && err.ContextMark.Line > 0 && !isTab
+	inList := err.Stage == yaml.ParserStage && strings.IndexAny(from(err.ContextMark), "[{") == 0
 	if inToken || inList {
 		return max(err.ContextMark.Line, 1)
 	}
