@@ -10,6 +10,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,9 +133,12 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	f.SetOutput(io.Discard)
 	f.StringVar(&cfg.Ledger, "ledger", cfg.Ledger, "")
 	f.StringVar(&data, "data", "", "")
-	f.IntVar(&cfg.Spaces.Value, "spaces", cfg.Spaces.Value, "")
-	f.IntVar(&cfg.Gates.Value, "gates", cfg.Gates.Value, "")
-	f.IntVar(&cfg.Ack, "ack", cfg.Ack, "")
+	for name, to := range map[string]*int{"spaces": &cfg.Spaces.Value, "gates": &cfg.Gates.Value, "ack": &cfg.Ack} {
+		f.Func(name, "", func(text string) (err error) {
+			*to, err = strconv.Atoi(text) // IntVar would parse 010 as octal
+			return err
+		})
+	}
 	f.StringVar((*string)(&cfg.Push), "push", string(cfg.Push), "")
 	f.StringVar((*string)(&cfg.Profile), "profile", string(cfg.Profile), "")
 	f.BoolVar(&cfg.NoFaults, "no-faults", false, "")
