@@ -87,24 +87,13 @@ func TestMenuBehindWideCharacters(t *testing.T) {
 	s.waitReport("exec say " + wide + "東京 gates")
 }
 
-// The menu measures whole strings, while the cursor advances rune by rune. They must agree on the width of an emoji
-// with a variation selector, or the menu's columns won't line up.
-func TestMenuAndCursorAgreeOnEmojiWidth(t *testing.T) {
-	for _, text := range []string{"I ❤\ufe0f NY", "1\ufe0f\u20e3"} {
-		got := span{text: text}.width()
-		if want := cursorAt(text, "", 80).col; got != want {
-			t.Errorf("%q is %d columns wide in the menu, want %d", text, got, want)
-		}
-	}
-}
-
-// go-prompt allows two columns for an emoji with a variation selector, but many terminals draw it in one. The menu's
-// columns must line up anyway, and completing the entry must still insert the selector.
+// An emoji with a variation selector is two columns wide, both in the menu and on the input line.
 func TestMenuAlignsEmoji(t *testing.T) {
 	s := startHelper(t, 12, 40, "")
 	s.send("like ")
 	s.send("\t")
-	s.waitRows("larry> like I❤NY", "            >I❤NY  a heart", "             1st   a keycap", "             none  no emoji")
+	s.waitRows("larry> like I❤NY", "            >I❤NY  a heart", "             1st   a keycap", "             none   no emoji")
+	s.waitRow("larry> like I❤NY", len("larry> like I<3NY"))
 	s.send("\r")
 	s.waitReport("exec like I❤\ufe0fNY")
 }

@@ -3,9 +3,9 @@ package prompt
 import (
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	goprompt "github.com/c-bata/go-prompt"
+	"github.com/clipperhouse/uax29/v2/graphemes"
 	"github.com/mattn/go-runewidth"
 )
 
@@ -48,19 +48,7 @@ type screen struct {
 // A span is a run of text in one colour. The colour is a list of SGR parameters, each preceded by a semicolon.
 type span struct{ text, color string }
 
-func (s span) width() int { return textWidth(s.text) }
-
-// textWidth ignores the variation selector that turns a character such as a heart into an emoji. runewidth would count
-// two columns for the pair, but terminals such as tmux draw it in one, which is also what cursorAt assumes.
-func textWidth(text string) int { return runewidth.StringWidth(withoutSelectors(text)) }
-
-func withoutSelectors(text string) string { return strings.ReplaceAll(text, "\ufe0f", "") }
-
-// padTo replaces the spaces at the end of text with as many as it needs to fill width columns.
-func padTo(text string, width int) string {
-	text = strings.TrimRight(text, " ")
-	return text + strings.Repeat(" ", max(0, width-textWidth(text)))
-}
+func (s span) width() int { return runewidth.StringWidth(s.text) }
 
 type menuRow struct{ entry, description, scrollbar span }
 
@@ -113,13 +101,8 @@ func (s *screen) Flush() error {
 		s.entry = span{spans[len(spans)-2].text, s.prompt.color}
 		spans = spans[:len(spans)-2]
 	}
-	widest := 0
-	for _, e := range s.completer.drawnMenu.entries {
-		widest = max(widest, textWidth(e.Text))
-	}
 	for ; len(spans) > 0; spans = spans[3:] {
 		row := menuRow{entry: spans[0], description: spans[1], scrollbar: spans[2]}
-		row.entry.text = padTo(row.entry.text, 1+widest+1) // go-prompt pads it too, but doesn't measure with textWidth
 		row.description.color = greyText
 		if strings.HasPrefix(row.entry.text, selectionMark) {
 			row.entry.color = selectedColor
@@ -176,14 +159,14 @@ func (s *screen) layoutRow(row menuRow, column int) string {
 // truncate fits text into width columns with an ellipsis, preserving the one-space padding on either side.
 func truncate(text string, width int) string {
 	switch {
-	case textWidth(text) <= width:
+	case runewidth.StringWidth(text) <= width:
 		return text
 	case width <= len(" ... "):
 		return ""
 	}
 	text = strings.TrimRight(text, " ")
-	text = runewidth.Truncate(withoutSelectors(text), width-1, "...")
-	return padTo(text, width)
+	text = runewidth.Truncate(text, width-1, "...")
+	return runewidth.FillRight(text, width)
 }
 
 // drawFinalLine repaints a submitted or abandoned line without its menu, and leaves the cursor below it.
@@ -235,17 +218,15 @@ type position struct{ row, col int }
 // cursorAt returns the position of a cursor between the strings before and rest, in a window of cols columns. The first
 // character of rest matters because a wide character that doesn't fit wraps to the next row.
 func cursorAt(before, rest string, cols int) (p position) {
-	next, _ := utf8.DecodeRuneInString(rest + " ")
-	if runewidth.RuneWidth(next) == 0 {
-		next = ' '
-	}
-	for _, r := range before + string(next) {
-		width := runewidth.RuneWidth(r)
+	for char := graphemes.FromString(before + rest + " "); char.Next(); {
+		width := runewidth.StringWidth(char.Value())
 		if p.col > 0 && p.col+width > cols {
 			p = position{row: p.row + 1}
 		}
+		if char.Start() >= len(before) {
+			break
+		}
 		p.col += width
 	}
-	p.col -= runewidth.RuneWidth(next)
 	return p
 }

@@ -86,6 +86,7 @@ func TestPlaceOfCursor(t *testing.T) {
 		{"", "", position{0, 0}}, {"123", "", position{0, 3}}, {"1234", "", position{1, 0}}, {"1234", "5", position{1, 0}}, {"123", "4", position{0, 3}},
 		{"123", "東", position{1, 0}}, {"12", "東", position{0, 2}}, {"123東", "", position{1, 2}}, {"東京", "", position{1, 0}}, {"12345678", "", position{2, 0}},
 		{"1e\u0301", "2", position{0, 2}}, {"12", "\u0301", position{0, 2}},
+		{"❤\ufe0f", "", position{0, 2}}, {"123", "❤\ufe0f", position{1, 0}}, {"1\ufe0f\u20e3", "", position{0, 2}}, {"👍🏽", "", position{0, 2}},
 	} {
 		if got := cursorAt(c.before, c.rest, 4); got != c.want {
 			t.Errorf("between %q and %q: %v, want %v", c.before, c.rest, got, c.want)
@@ -102,7 +103,7 @@ func TestShortenMenuText(t *testing.T) {
 		want  string
 	}{
 		{" abcdefgh ", 10, " abcdefgh "}, {" abcdefgh ", 9, " abcd... "}, {" abcdefgh ", 6, " a... "}, {" abcdefgh ", 5, ""}, {" abcdefgh ", -1, ""},
-		{" 東京東京東京 ", 10, " 東京...  "}, {"", 0, ""}, {" " + strings.Repeat("❤\ufe0f", 8) + " ", 9, " ❤❤❤❤... "},
+		{" 東京東京東京 ", 10, " 東京...  "}, {"", 0, ""}, {" " + strings.Repeat("❤\ufe0f", 8) + " ", 9, " ❤\ufe0f❤\ufe0f... "},
 	} {
 		if got := truncate(c.text, c.width); got != c.want {
 			t.Errorf("%q in %d columns: %q, want %q", c.text, c.width, got, c.want)

@@ -174,6 +174,9 @@ func (v *vt) erase() {
 
 func (v *vt) put(r rune) {
 	w := runewidth.RuneWidth(r)
+	if r == '\ufe0f' { // widens the character before it, as in tmux 3.4 and later
+		r, w = wideTail, 1
+	}
 	if v.wrapNext || v.x+w > v.cols {
 		v.line().wrapped = true
 		v.x = 0
