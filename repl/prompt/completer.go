@@ -29,13 +29,12 @@ type menu struct {
 // A completer builds menus for go-prompt. go-prompt doesn't draw every menu it asks for, so keys must be interpreted
 // against drawnMenu rather than latestMenu.
 type completer struct {
-	cfg         Config
-	tty         *terminal
-	editor      *goprompt.Prompt
-	prompt      string // current prompt string
-	promptColor int
-	latestMenu  menu // most recently built
-	drawnMenu   menu // currently on screen
+	cfg        Config
+	tty        *terminal
+	editor     *goprompt.Prompt
+	prompt     string // current prompt string
+	latestMenu menu   // most recently built
+	drawnMenu  menu   // currently on screen
 }
 
 // complete is a [goprompt.Completer].

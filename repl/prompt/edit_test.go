@@ -198,6 +198,25 @@ func TestPaste(t *testing.T) {
 	}
 }
 
+// go-prompt takes 10 ms per key, so complete lines must bypass it. The helper's completer panics if it sees "bang".
+func TestPastedLinesBypassEditor(t *testing.T) {
+	for name, paste := range map[string]string{
+		"bracketed": pasteStart + "bang 1\nbang 2\n" + pasteEnd,
+		"plain":     "bang 1\rbang 2\r",
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startHelper(t, 16, 60, "")
+
+			s.send(paste)
+
+			s.waitRows("larry> bang 1", "larry> bang 2", "larry>")
+			s.waitExecuted("bang 1", "bang 2")
+			s.send(up)
+			s.waitRow("larry> bang 2", 13)
+		})
+	}
+}
+
 // Pasting a transcript must be the same as typing just its commands.
 func TestPasteTranscript(t *testing.T) {
 	s := startHelper(t, 16, 60, "")

@@ -48,7 +48,6 @@ type keyboard struct {
 
 // Setup is called by go-prompt before each line.
 func (k *keyboard) Setup() error {
-	k.tty.beginLine()
 	k.lineDone = false
 	return nil
 }
@@ -96,6 +95,26 @@ func (k *keyboard) Read() ([]byte, error) {
 		k.queue = k.queue[1:]
 		return k.translate(token), nil
 	}
+}
+
+// waitForKey blocks until a key is queued or the session is over, redrawing as events arrive.
+func (k *keyboard) waitForKey() {
+	for len(k.queue) == 0 && !k.runEnded {
+		k.tty.beginLine()
+		k.screen.redraw()
+		k.runEnded = !k.waitForInput()
+	}
+}
+
+// takeLine dequeues a line that needs no editing: nothing but text, followed by Enter.
+func (k *keyboard) takeLine() (line string, ok bool) {
+	end := slices.IndexFunc(k.queue, func(token string) bool { return !isTextToken(token) })
+	if end < 0 || k.queue[end] != enter {
+		return "", false
+	}
+	line = strings.Join(k.queue[:end], "")
+	k.queue = k.queue[end+1:]
+	return line, true
 }
 
 // endRun marks the session as over. It returns a no-op key because go-prompt only checks k.runEnded after a keystroke.

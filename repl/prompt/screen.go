@@ -52,6 +52,14 @@ func (s span) width() int { return runewidth.StringWidth(s.text) }
 
 type menuRow struct{ entry, description, scrollbar span }
 
+// setPrompt sets the prompt string and its colour for the next line. See [Config.Prompt].
+func (s *screen) setPrompt(text string, color int) {
+	s.prompt = span{text: text}
+	if color != 0 {
+		s.prompt.color = fmt.Sprint(";38;5;", color)
+	}
+}
+
 // SetColor infers the next span's role from go-prompt's styling: bold means the selected entry, and a dark grey
 // background means the scrollbar thumb.
 func (s *screen) SetColor(_, background goprompt.Color, bold bool) {
@@ -82,12 +90,8 @@ func (s *screen) Flush() error {
 	if len(spans) < 2 {
 		return nil
 	}
-	s.prompt = spans[0]
 	s.entry = span{}
 	s.rows = nil
-	if color := s.completer.promptColor; color != 0 {
-		s.prompt.color = fmt.Sprint(";38;5;", color)
-	}
 	if line, ok := strings.CutSuffix(spans[1].text, "\n"); ok {
 		s.drawFinalLine(line)
 		return nil

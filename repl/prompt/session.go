@@ -54,12 +54,7 @@ func (s *session) close() {
 
 func (s *session) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
-		comp := s.screen.completer
-		comp.prompt, comp.promptColor = s.cfg.Prompt()
-		// These options can't fail. go-prompt appends to the history it is given, so it gets a copy.
-		_ = goprompt.OptionPrefix(comp.prompt)(s.editor)
-		_ = goprompt.OptionHistory(s.cfg.History.Lines())(s.editor)
-		line := s.editor.Input()
+		line := s.readLine()
 		if s.keyboard.runEnded {
 			break
 		}
@@ -72,6 +67,26 @@ func (s *session) loop(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// readLine shows the prompt and returns the next line. go-prompt polls for keys every 10 ms, so it isn't started until
+// there is input, and not at all for a line that arrives complete, as in a paste.
+func (s *session) readLine() string {
+	prompt, color := s.cfg.Prompt()
+	s.screen.setPrompt(prompt, color)
+	s.tty.beginLine()
+	s.keyboard.waitForKey()
+	if line, ok := s.keyboard.takeLine(); ok || s.keyboard.runEnded {
+		line = strings.TrimPrefix(line, prompt)
+		s.screen.drawFinalLine(line)
+		s.tty.endLine()
+		return line
+	}
+	s.screen.completer.prompt = prompt
+	// These options can't fail. go-prompt appends to the history it is given, so it gets a copy.
+	_ = goprompt.OptionPrefix(prompt)(s.editor)
+	_ = goprompt.OptionHistory(s.cfg.History.Lines())(s.editor)
+	return s.editor.Input()
 }
 
 // exec runs one line. Ctrl-C cancels the command and discards any typeahead.
