@@ -111,13 +111,16 @@ func Files(typed string, expand func(string) (string, error)) (paths []string) {
 }
 
 // matchingSuggestions filters candidates by the prefix word and quotes them. quote is the word's opening quote, or 0.
+//
+// A list that is too long keeps its last match. Plates and files are sorted, so the common prefix that Tab types is
+// still that of all matches.
 func matchingSuggestions(all []candidate, word string, quote rune) (out []Suggestion) {
 	for _, c := range all {
-		if !strings.HasPrefix(spelling.Canonical(c.word), spelling.Canonical(word)) || len(out) == maxSuggestions {
+		if !strings.HasPrefix(spelling.Canonical(c.word), spelling.Canonical(word)) {
 			continue
 		}
 		if text, ok := c.quotedText(quote); ok {
-			out = append(out, Suggestion{text, c.description})
+			out = append(out[:min(len(out), maxSuggestions-1)], Suggestion{text, c.description})
 		}
 	}
 	return out

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -139,16 +140,40 @@ func TestComplete(t *testing.T) {
 	})
 }
 
-func TestCompleteLimitsTheNumberOfSuggestions(t *testing.T) {
-	withCluster(t, func(t *testing.T, l *testCluster) {
-		larry := l.start("larry")
-		larry.mustExec("set spaces 1000000")
-		for i := range 3 * maxSuggestions {
-			larry.mustExec("track_entry CAR" + strings.Repeat("I", i%10) + string(rune('a'+i/10)) + " 1")
+// Tab types the common prefix of the suggestions, so a shortened list must include the match that differs earliest.
+func TestCompleteKeepsTheLastOfManyMatches(t *testing.T) {
+	check := func(t *testing.T, before string, all []Suggestion) {
+		t.Helper()
+		got := suggestionTexts(all)
+		if len(got) != maxSuggestions || !slices.Contains(got, "CAR000") || !slices.Contains(got, "CAR149") {
+			t.Errorf("completing %q: got %q, want %d suggestions that include CAR000 and CAR149", before, got, maxSuggestions)
 		}
-		if n := len(larry.Complete(t.Context(), "track_exit C")); n != maxSuggestions {
-			t.Errorf("%d suggestions", n)
+	}
+	var names []string
+	for i := range 150 {
+		names = append(names, fmt.Sprintf("CAR%03d", i))
+	}
+
+	t.Run("plates", func(t *testing.T) {
+		withCluster(t, func(t *testing.T, l *testCluster) {
+			larry := l.start("larry")
+			for _, name := range names {
+				larry.mustExec("track_entry " + name + " 1")
+			}
+			for _, before := range []string{"read ", "read c", "track_exit C"} {
+				check(t, before, larry.Complete(t.Context(), before))
+			}
+		})
+	})
+	t.Run("files", func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		for _, name := range names {
+			if err := os.WriteFile(name, nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
 		}
+		_, all := newTestShell(Options{}).Complete(t.Context(), "load C")
+		check(t, "load C", all)
 	})
 }
 

@@ -72,14 +72,18 @@ func suggestCommands(completionRequest) (out []candidate) {
 // suggestPlates searches for both the NFC and NFD forms of the word, since a plate may be stored in either.
 func suggestPlates(c completionRequest) (out []candidate) {
 	composed, decomposed := norm.NFC.String(c.word), norm.NFD.String(c.word)
-	found := c.node.Search(composed, maxSuggestions)
+	const limit = 10 * maxSuggestions // with more matches than this, the menu shows a sample instead of the first ones
+	reading := c.node.Read()
+	found := reading.Search(composed, limit)
 	if decomposed != composed {
-		found = append(found, c.node.Search(decomposed, maxSuggestions)...)
+		found = append(found, reading.Search(decomposed, limit)...)
 	}
 	now := time.Now()
-	for _, v := range found {
-		about := fmt.Sprintf("gate %d, %s, %s", v.Gate, v.Node, formatClockTime(v.Since, now))
-		out = append(out, candidate{word: string(v.Plate), description: about})
+	for _, p := range found {
+		if v, in := c.node.Vehicle(p); in {
+			about := fmt.Sprintf("gate %d, %s, %s", v.Gate, v.Node, formatClockTime(v.Since, now))
+			out = append(out, candidate{word: string(p), description: about})
+		}
 	}
 	return out
 }
