@@ -106,12 +106,16 @@ func withPlate(run func(*call, lot.Plate, lot.GateID) (answer, error)) func(*cal
 	}
 }
 
-// inLot reports whether any parked vehicle matches p, which may be a pattern such as ABC*.
 func inLot(c *call, p lot.Plate) bool {
+	_, in := c.node.Vehicle(p)
+	return in
+}
+
+// matchesVehicle reports whether any parked vehicle matches p, which may be a pattern such as ABC*.
+func matchesVehicle(c *call, p lot.Plate) bool {
 	prefix, isPrefix := strings.CutSuffix(string(p), "*")
 	if !isPrefix {
-		_, in := c.node.Vehicle(p) // an indexed lookup, unlike the scan below
-		return in
+		return inLot(c, p)
 	}
 	for range c.node.Read().Vehicles(prefix) {
 		return true

@@ -10,7 +10,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"parking/node/lab/fault"
 	"parking/repl/spelling"
 )
 
@@ -24,6 +23,7 @@ const maxSuggestions = 100
 type candidate struct {
 	word, description string
 	isPartial         bool // more may follow, as after a directory, so leave any quote open
+	isSyntax          bool // an option or a wildcard, which needs no quotes although a plate with the same text would
 }
 
 type completionRequest struct {
@@ -166,7 +166,7 @@ func splitLastWord(line string) (done []string, word string, quote rune, ok bool
 func (c candidate) quotedText(quote rune) (text string, ok bool) {
 	opening := ""
 	if quote == 0 {
-		if !needsQuotes(c.word) {
+		if c.isSyntax || !needsQuotes(c.word) {
 			return c.word, true
 		}
 		quote = '"'
@@ -197,6 +197,6 @@ func needsQuotes(word string) bool {
 		return true
 	}
 	text, _, n, err := nextWord(word)
-	isOption := optionPattern.MatchString(word) && word != limitOption && word != staleOption && word != fault.KeepOption
-	return err != nil || n < len(word) || text != word || isOption
+	looksLikeSyntax := optionPattern.MatchString(word) || strings.HasSuffix(word, "*")
+	return err != nil || n < len(word) || text != word || looksLikeSyntax
 }

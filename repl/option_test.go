@@ -1,6 +1,9 @@
 package repl
 
 import (
+	"bytes"
+	"encoding/json"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -62,4 +65,55 @@ func TestQuotedPlateCanLookLikeAnOption(t *testing.T) {
 		}
 		larry.mustExec(`track_exit "--all"`)
 	})
+}
+
+func TestReadTakesQuotedWordsAsPlates(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry := l.start("larry")
+		for _, plate := range []string{"--limit", "--stale", "A*", "A*B", "AB", "B 1", "B 2"} {
+			larry.mustExec(`track_entry "` + plate + `" 1`)
+		}
+
+		for line, want := range map[string]string{
+			`read "--stale"`:           "--stale",
+			`read "--stale" --stale`:   "--stale",
+			`read --limit 5 '--limit'`: "--limit",
+			`read("--stale")`:          "--stale",
+			`read --stale --limit "3"`: "--limit|--stale|A*",
+			`read "A*"`:                "A*",
+			`read A*`:                  "A*|A*B|AB",
+			`read "A**"`:               "A*|A*B",
+			`read "B *"`:               "B 1|B 2",
+		} {
+			if got := strings.Join(readPlates(t, larry, line), "|"); got != want {
+				t.Errorf("%s lists %s, want %s", line, got, want)
+			}
+		}
+		for before, want := range map[string]string{
+			"read --l":       `--limit|"--limit"`,
+			"track_exit --s": `"--stale"`,
+			"read A":         `"A*"|A*B|AB`,
+		} {
+			if got := strings.Join(suggestionTexts(larry.Complete(t.Context(), before)), "|"); got != want {
+				t.Errorf("completing %q: got %s, want %s", before, got, want)
+			}
+		}
+	})
+}
+
+// readPlates runs a "read" command and returns the plates that it lists.
+func readPlates(t *testing.T, n Session, line string) (plates []string) {
+	t.Helper()
+	var out bytes.Buffer
+	if err := n.Exec(t.Context(), Parse(line), Options{Format: JSON}, &out, io.Discard); err != nil {
+		t.Fatalf("%s: %v", line, err)
+	}
+	var reading struct{ Vehicles []struct{ Plate string } }
+	if err := json.Unmarshal(out.Bytes(), &reading); err != nil {
+		t.Fatalf("decoding the answer of %s: %v", line, err)
+	}
+	for _, v := range reading.Vehicles {
+		plates = append(plates, v.Plate)
+	}
+	return plates
 }

@@ -24,6 +24,7 @@ import (
 type vehicleFilter struct {
 	plate      string // a prefix, unless isExact
 	isExact    bool
+	mayBeExact bool // the prefix was quoted, so its * may be part of a plate
 	limit      int  // math.MaxInt if there is none
 	allowStale bool // read the local replica without waiting for a quorum
 }
@@ -33,12 +34,16 @@ const (
 	staleOption = "--stale"
 )
 
-func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
+// parseVehicleFilter parses the arguments of "read". A quoted word is never an option.
+func parseVehicleFilter(l CommandLine) (s vehicleFilter, err error) {
+	args := l.Args
 	s = vehicleFilter{limit: math.MaxInt}
 	hasPlate := false
 	for i := 0; i < len(args); i++ {
+		isLimit := args[i] == limitOption && !l.quoted[i]
+		isStale := args[i] == staleOption && !l.quoted[i]
 		switch arg := args[i]; {
-		case arg == limitOption && i+1 < len(args) && s.limit == math.MaxInt:
+		case isLimit && i+1 < len(args) && s.limit == math.MaxInt:
 			i++
 			if s.limit, err = parseNumber(args[i], "a limit"); err != nil {
 				return s, err
@@ -46,17 +51,18 @@ func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
 			if s.limit < 0 {
 				return s, lot.Refuse(lot.Range, "a limit is 0 or more, not %d", s.limit)
 			}
-		case arg == staleOption && !s.allowStale:
+		case isStale && !s.allowStale:
 			s.allowStale = true
 		case hasPlate:
 			return s, lot.Refuse(lot.Usage, `"read" takes one plate; quote a plate that contains spaces, as in "ABC 123"`)
-		case arg == limitOption || arg == "":
+		case isLimit || arg == "":
 			return s, lot.Refuse(lot.Usage, `"read" takes a plate or a prefix as in ABC*, and --limit N, or nothing`)
 		default:
 			hasPlate = true
 			prefix, isPrefix := strings.CutSuffix(arg, "*")
 			s.plate = prefix
 			s.isExact = !isPrefix
+			s.mayBeExact = isPrefix && l.quoted[i]
 		}
 	}
 	return s, nil
@@ -88,14 +94,14 @@ var readCommand = &Command{
 	group:         startHere,
 	maxArgs:       4,
 	suggest:       suggestRead,
-	run:           normalizePlates(listVehicles, inLot),
+	run:           normalizePlates(listVehicles, matchesVehicle),
 	hasLongAnswer: true,
 	listsNames:    true,
 }
 
 // listVehicles implements "read". It streams its output instead of returning it, to save memory on a large lot.
 func listVehicles(c *call) (answer, error) {
-	filter, err := parseVehicleFilter(c.Args)
+	filter, err := parseVehicleFilter(c.CommandLine)
 	if err != nil {
 		return answer{}, err
 	}
@@ -103,6 +109,10 @@ func listVehicles(c *call) (answer, error) {
 		if err := c.node.CatchUp(c.ctx); err != nil {
 			return answer{}, err
 		}
+	}
+	if filter.mayBeExact && inLot(c, lot.Plate(filter.plate+"*")) {
+		filter.plate += "*"
+		filter.isExact = true
 	}
 	const bufferSize = 32 << 10
 	reading := c.node.Read()

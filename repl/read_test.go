@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"strings"
 	"testing"
 
 	"parking/lot"
@@ -60,7 +61,7 @@ func TestReadHoldsOneRowAtATime(t *testing.T) {
 
 		// The streamed JSON must be identical to encoding the whole answer in one go.
 		for _, args := range [][]string{nil, {"--limit", "0"}, {"P1*", "--limit", "2000"}, {"P39999"}, {"NOPE"}} {
-			which, err := parseVehicleFilter(args)
+			which, err := parseVehicleFilter(Parse("read " + strings.Join(args, " ")))
 			if err != nil {
 				t.Fatal(err)
 			}

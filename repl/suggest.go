@@ -144,10 +144,10 @@ func suggestSetting(c completionRequest) []candidate {
 func suggestRead(c completionRequest) (out []candidate) {
 	followsOtherArg := len(c.args) == 1 && c.args[0] != limitOption
 	if len(c.args) == 0 || followsOtherArg {
-		out = append(out, candidate{word: limitOption, description: "show at most N vehicles"})
+		out = append(out, candidate{word: limitOption, description: "show at most N vehicles", isSyntax: true})
 	}
 	if c.node.LedgerKind() == node.RaftLedger && !slices.Contains(c.args, staleOption) {
-		out = append(out, candidate{word: staleOption, description: "show this node's copy without asking a majority"})
+		out = append(out, candidate{word: staleOption, description: "show this node's copy without asking a majority", isSyntax: true})
 	}
 	if len(c.args) == 0 {
 		out = append(out, suggestPlates(c)...)
@@ -203,7 +203,7 @@ func suggestKeep(c completionRequest) []candidate {
 	if slices.Contains(c.args, fault.KeepOption) {
 		return nil
 	}
-	return []candidate{{word: fault.KeepOption, description: "keep the fault when a node is killed or restarted"}}
+	return []candidate{{word: fault.KeepOption, description: "keep the fault when a node is killed or restarted", isSyntax: true}}
 }
 
 func suggestLink(c completionRequest) (out []candidate) {
@@ -261,13 +261,13 @@ func suggestLinkNames(c completionRequest) (out []candidate) {
 	for _, a := range all {
 		switch {
 		case !hasArrow && a.word == fault.Any:
-			out = append(out, candidate{word: fault.Any, description: "every link"})
+			out = append(out, candidate{word: fault.Any, description: "every link", isSyntax: true})
 		case !hasArrow && len(all) > 1:
 			out = append(out,
 				candidate{word: a.word + ">", description: "traffic from " + a.word, isPartial: true},
 				candidate{word: a.word + "<>", description: "both directions", isPartial: true})
 		case hasArrow && isFromKnown && a.word != from:
-			out = append(out, candidate{word: from + arrow + a.word, description: a.description})
+			out = append(out, candidate{word: from + arrow + a.word, description: a.description, isSyntax: true})
 		}
 	}
 	return out
