@@ -82,7 +82,7 @@ func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plat
 	return func(c *call) (answer, error) {
 		isKnown := func(plate string) bool { return known(c, lot.Plate(strings.TrimSpace(plate))) }
 		for i, arg := range c.Args {
-			c.Args[i] = spelling.NormalizePlate(arg, isKnown)
+			c.Args[i] = spelling.NormalizeTypedPlate(arg, isKnown)
 		}
 		return run(c)
 	}

@@ -117,3 +117,32 @@ func readPlates(t *testing.T, n Session, line string) (plates []string) {
 	}
 	return plates
 }
+
+// A user can't type a new plate with ignorable characters, but can still refer to a stored one.
+func TestStoredPlatesKeepIgnorableCharacters(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry := l.start("larry")
+		stored := []string{"KA\u034f7", "\u3164"}
+		larry.mustExec("track_entry KA\ufe0f7 1")
+		for _, plate := range stored {
+			if _, err := larry.node.TrackEntry(t.Context(), lot.Plate(plate), 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		for _, plate := range stored {
+			if got := readPlates(t, larry, "read "+plate); !slices.Equal(got, []string{plate}) {
+				t.Errorf("reading %+q: got %+q, want only that plate", plate, got)
+			}
+			larry.mustExec("track_exit " + plate)
+		}
+
+		if got := readPlates(t, larry, "read"); !slices.Equal(got, []string{"KA7"}) {
+			t.Errorf("after the stored plates left: got %+q, want only KA7", got)
+		}
+		err := larry.Exec(t.Context(), Parse("track_entry \u3164 1"), Options{}, io.Discard, io.Discard)
+		if lot.CodeOf(err) != lot.Usage {
+			t.Errorf("entering a blank plate: got error %v, want code %q", err, lot.Usage)
+		}
+	})
+}

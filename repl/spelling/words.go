@@ -4,6 +4,7 @@
 package spelling
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -38,13 +39,34 @@ func Printable(s string) string {
 	}, s)
 }
 
-// NormalizePlate applies [VisibleText] to a typed plate and converts it to NFC, because editors encode the same letter in
-// different ways. If the plate is known only in another form, as recorded by a program, it returns that form instead.
-func NormalizePlate(typed string, known func(string) bool) string {
-	if !utf8.ValidString(typed) {
-		return typed // ParsePlate refuses invalid UTF-8
+// ignorable matches the default ignorable code points that a stored plate may contain: fillers, the grapheme joiner and
+// variation selectors. Group 1 matches an emoji with its selector instead. Go has no table of emoji, so any symbol counts.
+var ignorable = regexp.MustCompile(`([\p{So}‼⁉ℹ↔⤴⤵◻-◾〰〽][\x{FE0E}\x{FE0F}]|[0-9#*]\x{FE0F}\x{20E3})|` +
+	`[\x{34F}\x{115F}\x{1160}\x{17B4}\x{17B5}\x{180B}-\x{180F}\x{3164}\x{FE00}-\x{FE0F}\x{FFA0}\x{E0100}-\x{E01EF}]`)
+
+// NormalizeTypedPlate is like [NormalizePlate], but also drops the characters that Unicode says to ignore, and returns ""
+// for a plate that looks blank. A known plate keeps its spelling, so that its vehicle can leave.
+func NormalizeTypedPlate(typed string, known func(string) bool) string {
+	const blanks = " \u2800" // the empty Braille pattern is neither a space nor ignorable
+	whole := NormalizePlate(typed, known)
+	visible := ignorable.ReplaceAllString(whole, "$1")
+	if strings.Trim(visible, blanks) == "" {
+		visible = ""
 	}
-	visible := VisibleText(typed)
+	if visible == whole || known(whole) {
+		return whole
+	}
+	return NormalizePlate(visible, known)
+}
+
+// NormalizePlate applies [VisibleText] to a plate and converts it to NFC, because editors encode the same letter in
+// different ways. If the plate is known only in another form, as recorded by a program, it returns that form instead.
+func NormalizePlate(plate string, known func(string) bool) string {
+	isASCII := utf8.RuneCountInString(plate) == len(plate)
+	if isASCII || !utf8.ValidString(plate) { // ParsePlate refuses invalid UTF-8
+		return plate
+	}
+	visible := VisibleText(plate)
 	composed := norm.NFC.String(visible)
 	for _, form := range []string{visible, norm.NFD.String(visible)} {
 		if form != composed && !known(composed) && known(form) {
