@@ -89,6 +89,14 @@ type span struct {
 // colorSequence matches an ANSI SGR sequence and captures its parameters.
 var colorSequence = regexp.MustCompile(`\x1b\[([0-9;]*)m`)
 
+// Viewers lay out text by the Unicode bidi algorithm, which makes a Hebrew or Arabic plate swap places with the number
+// after it. A left-to-right mark at the plate's end isolates it. The page's dom.js has the same rule.
+var (
+	rightToLeft = regexp.MustCompile(`[\p{Hebrew}\p{Arabic}\p{Syriac}\p{Thaana}\p{Nko}\p{Adlam}]`)
+	// plateEnd matches a gap between columns, or the gate or duration that ends a command.
+	plateEnd = regexp.MustCompile(`  +|["',]* \d\w*(?:[);]|\x1b\[[0-9;]*m)*(?: +#|$)`)
+)
+
 // wrapColored hard-wraps ANSI-coloured text into rows of spans. width is that of the widest row, in columns.
 func wrapColored(text string) (rows [][]span, width int) {
 	style := ""
@@ -96,6 +104,9 @@ func wrapColored(text string) (rows [][]span, width int) {
 		var row []span
 		n := 0
 		line = strings.TrimRight(line, "\r\n")
+		if rightToLeft.MatchString(line) {
+			line = plateEnd.ReplaceAllString(line, "\u200e$0")
+		}
 		sequences := colorSequence.FindAllStringSubmatch(line, -1)
 		for i, part := range colorSequence.Split(line, -1) {
 			if i > 0 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/fatih/color"
+	"github.com/jedib0t/go-pretty/v6/text"
 
 	"parking/repl"
 )
@@ -38,6 +39,33 @@ func TestPictureWidth(t *testing.T) {
 	}
 	if _, width := wrapColored("語語\nxyz\n"); width != 4 {
 		t.Errorf("two wide characters are %d columns wide", width)
+	}
+}
+
+func TestPictureIsolatesRightToLeftPlates(t *testing.T) {
+	for _, want := range []string{ // | stands for a left-to-right mark
+		" אבג|   1|   larry",
+		" أ ب ج 123|   1|   larry",
+		"track_entry אבג| 1",
+		"\x1b[1mtrack_entry \"אב 12|\" 1\x1b[22m",
+		`track_entry("אב|", 1) # why`,
+		`gate 1 enter "אב 12"`,
+		"await vehicle אבג| 5s",
+		" ABC   1   larry",
+	} {
+		line := strings.ReplaceAll(want, "|", "")
+		rows, width := wrapColored(line)
+
+		got := ""
+		for _, s := range rows[0] {
+			got += strings.ReplaceAll(s.text, "\u200e", "|")
+		}
+		if want := text.StripEscape(want); got != want {
+			t.Errorf("drawing %q: got %q, want %q", line, got, want)
+		}
+		if want := text.StringWidthWithoutEscSequences(line); width != want {
+			t.Errorf("drawing %q: got %d columns, want %d", line, width, want)
+		}
 	}
 }
 

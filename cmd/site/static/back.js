@@ -1,6 +1,6 @@
 // Goes back to an earlier moment: the worker repeats the run from its beginning, with the inputs until that moment.
 import { START } from './clock.js';
-import { $, make, makeVerbatim } from './page/dom.js';
+import { $, isolatePlates, make, makeVerbatim } from './page/dom.js';
 import { clock } from './page/words.js';
 
 const ACTIONS = { lose: 'lose', hold: 'hold back', release: 'release' };
@@ -17,7 +17,7 @@ export function listMoments(page) {
   });
   const addMoment = (text, until) => {
     const row = make('li', '', list);
-    makeVerbatim('code', '', row).textContent = `${clock(START + until / 1000)}  ${text}`;
+    makeVerbatim('code', '', row).textContent = `${clock(START + until / 1000)}  ${isolatePlates(text)}`;
     addButton(row, 'Go back', { ...past, until, inputs: past.inputs.filter(input => input.at <= until) });
     return row;
   };

@@ -1,7 +1,7 @@
 // Repeats the run with both ledgers. Each of the two pictures is this page again, in a frame, with a worker of its own.
 import { underLedger } from './scenario.js';
 import { describeDifference } from './difference.js';
-import { $, make, setText } from './page/dom.js';
+import { $, isolatePlates, make, setText } from './page/dom.js';
 
 export async function compare({ past, program }) {
   $('#comparison tbody').replaceChildren();
@@ -35,7 +35,7 @@ async function repeat(past, program, ledger) {
 /** Shows a command with its answers in both runs. */
 function renderExample(example) {
   const list = $('#comparison dl');
-  make('dt', '', list).textContent = `${example.node}> ${example.line}`;
+  make('dt', '', list).textContent = `${example.node}> ${isolatePlates(example.line)}`;
   for (const ledger of ['crdt', 'raft']) {
     make('dd', '', list).textContent = `${ledger}: ${example[ledger]?.answer.trim().split('\n')[0] ?? 'no answer yet'}`;
   }

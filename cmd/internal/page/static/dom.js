@@ -1,5 +1,7 @@
 // Short ways to find, make and change elements of the page.
 const QUOTED_COMMAND = /(“[a-z\d].*?”)/; // a quoted label begins with a capital
+const RIGHT_TO_LEFT = /[\p{sc=Hebrew}\p{sc=Arabic}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
+const PLATE_END = / {2,}|["',]* \d\w*[);”]*(?: +#|$)/g; // a gap between columns, or the gate or duration that ends a command
 
 export const $ = selector => document.querySelector(selector);
 
@@ -13,13 +15,16 @@ export const make = (tag, className, parent) => {
 /** Like make, for text that a browser's translation must leave alone: commands, answers, plates and names. */
 export const makeVerbatim = (tag, className, parent) => Object.assign(make(tag, className, parent), { translate: false });
 
+/** Adds left-to-right marks to a command or an answer, so that a Hebrew or Arabic plate doesn't swap places with its gate. */
+export const isolatePlates = text => text.replace(/.+/g, line => RIGHT_TO_LEFT.test(line) ? line.replace(PLATE_END, '\u200e$&') : line);
+
 /** Sets a text if it differs from the last one set. The DOM can't tell, because a browser's translation changes it. */
 export function setText(element, text) {
   const isSame = (element.written ?? element.textContent) === text;
   element.written = text;
   if (isSame) return;
   element.replaceChildren();
-  String(text ?? '').split(QUOTED_COMMAND).forEach((part, i) => {
+  String(text ?? '').split(QUOTED_COMMAND).map(isolatePlates).forEach((part, i) => {
     if (i % 2) makeVerbatim('span', '', element).append(part);
     else if (part) element.append(part);
   });

@@ -1,5 +1,5 @@
 // The prompt runs commands at a node. It also shows the last command of any user at any node, with its answer.
-import { $, make, makeVerbatim, onSubmit, setText } from './dom.js';
+import { $, isolatePlates, make, makeVerbatim, onSubmit, setText } from './dom.js';
 
 const LETTER = 10.7; // units; the width of a letter in the prompt
 const FRAME = 27; // letters; the width of the spaces around an answer, of the word "error", and of the button that shows all
@@ -67,7 +67,7 @@ export class Prompt {
     box.replaceChildren();
     if (!last) return;
     makeVerbatim('span', '', box).textContent = last.node + '> ';
-    makeVerbatim('b', '', box).textContent = last.line;
+    makeVerbatim('b', '', box).textContent = isolatePlates(last.line);
     if (last.isPending) return;
     const lines = countLines(last.answer);
     // An answer of several lines that begins with a space is a table. Its first line alone would say little.
@@ -79,7 +79,7 @@ export class Prompt {
       all.textContent = lines > 1 ? `Read ${lines} lines` : 'Read all';
       all.onclick = () => this.open(last);
     }
-    makeVerbatim('span', last.ok ? 'ok' : 'no', box).textContent = (last.ok ? '' : 'error: ') + firstClauses(first, room);
+    makeVerbatim('span', last.ok ? 'ok' : 'no', box).textContent = (last.ok ? '' : 'error: ') + isolatePlates(firstClauses(first, room));
   }
 
   /** Opens a panel with the whole answer. */

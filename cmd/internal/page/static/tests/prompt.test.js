@@ -180,3 +180,12 @@ test('prompt: a prefix alone selects its node', async () => {
     equal(page.controls.selected, want, 'the selected node after ' + text);
   }
 });
+
+test('prompt: a Hebrew plate is isolated from its gate', async () => {
+  browser.answers.command = () => reply(JSON.stringify({ ok: true, answer: 'ABC     1\nאב 12   2' }));
+  type('track_entry אבג 1');
+  await browser.settle();
+
+  equal(shown(), 'gary> track_entry אבג\u200e 1Read 2 linesABC  1', 'the line below the picture');
+  equal(panel(), 'gary> track_entry אבג\u200e 1: ABC     1\nאב 12\u200e   2', 'the panel');
+});
