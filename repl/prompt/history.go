@@ -14,12 +14,18 @@ const MaxHistory = 1000
 // while [Run] is active only Run and its callbacks may touch it.
 type TypedLines struct{ lines []string }
 
-// NewTypedLines returns a history seeded with lines, given oldest first.
+// NewTypedLines returns a history seeded with lines, given oldest first. It is like calling Add for each, but takes linear
+// time, because the history file is reloaded for every command.
 func NewTypedLines(lines ...string) *TypedLines {
 	h := &TypedLines{}
-	for _, line := range lines {
-		h.Add(line)
+	seen := make(map[string]bool)
+	for _, line := range slices.Backward(lines) {
+		if len(h.lines) < MaxHistory && !seen[line] && Recallable(line) {
+			h.lines = append(h.lines, line)
+			seen[line] = true
+		}
 	}
+	slices.Reverse(h.lines)
 	return h
 }
 
