@@ -46,6 +46,9 @@ func (r *reporter) printf(format string, args ...any) {
 // Sending on release unblocks the "wait" command.
 var release = make(chan struct{})
 
+// interruptNextPrompt is set by the "interrupt-after" command.
+var interruptNextPrompt bool
+
 type execFunc func(ctx context.Context, line string) error
 
 func (f execFunc) Exec(ctx context.Context, line string) error { return f(ctx, line) }
@@ -62,11 +65,21 @@ func helper(mode string) (code int) {
 	ctx, cancel := context.WithCancel(context.Background())
 	events := new(Events)
 	go executeOrders(orders, events, cancel, out)
+	interrupt := notify(syscall.SIGINT)
+	prompt := func() (string, int) {
+		if interruptNextPrompt {
+			interruptNextPrompt = false
+			for range cap(interrupt) + 2 { // the last send proves that the first has been handled
+				interrupt <- struct{}{}
+			}
+		}
+		return "larry> ", 30
+	}
 	cfg := Config{
-		Prompt: func() (string, int) { return "larry> ", 30 }, NoColor: mode == "nocolor",
+		Prompt: prompt, NoColor: mode == "nocolor",
 		Executor: execFunc(func(ctx context.Context, line string) error { return execute(ctx, line, out) }),
 		Complete: suggest,
-		Events:   events, Resize: notify(syscall.SIGWINCH, syscall.SIGCONT), Interrupt: notify(syscall.SIGINT),
+		Events:   events, Resize: notify(syscall.SIGWINCH, syscall.SIGCONT), Interrupt: interrupt,
 		History: NewTypedLines("say one", `enter "OLD 1" 3`, "say two"),
 	}
 	others := goleak.IgnoreCurrent()
@@ -137,6 +150,8 @@ func execute(ctx context.Context, line string, out *reporter) error {
 		fmt.Println("name?")
 		name, _ := bufio.NewReader(os.Stdin).ReadString('\r')
 		fmt.Printf("hello %q\n", name)
+	case "interrupt-after":
+		interruptNextPrompt = true
 	case "panic":
 		panic("as ordered")
 	case "quit":
@@ -185,7 +200,7 @@ func matching(prefix string, all []Suggestion) (some []Suggestion) {
 	return some
 }
 
-func notify(sig ...os.Signal) <-chan struct{} {
+func notify(sig ...os.Signal) chan struct{} {
 	signals, c := make(chan os.Signal, 1), make(chan struct{}, 1)
 	signal.Notify(signals, sig...)
 	go func() {

@@ -64,7 +64,7 @@ type Config struct {
 	Resize <-chan struct{}
 
 	// Interrupt delivers SIGINT. It cancels the running command and discards any typeahead, such as the rest of a paste.
-	// It is ignored when no command is running.
+	// It is ignored at an idle prompt.
 	Interrupt <-chan struct{}
 
 	// History backs the arrow keys and Ctrl-R. [Run] adds each entered line to it.

@@ -75,6 +75,15 @@ func TestCtrlCAsCommandBegins(t *testing.T) {
 	}
 }
 
+func TestCtrlCBetweenPastedCommands(t *testing.T) {
+	s := startHelper(t, 16, 60, "")
+
+	s.send("interrupt-after\rsay dropped\r")
+
+	s.waitRows("larry> interrupt-after", "larry>")
+	s.waitExecuted("interrupt-after")
+}
+
 func TestTypeAhead(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
 	s.send("wait\r")

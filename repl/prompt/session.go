@@ -18,7 +18,8 @@ type session struct {
 	editor        *goprompt.Prompt
 	signalHandler sync.WaitGroup // tracks the handleSignals goroutine
 
-	cancelCommand atomic.Pointer[context.CancelFunc] // nil between commands
+	cancelCommand   atomic.Pointer[context.CancelFunc] // nil between commands
+	missedInterrupt atomic.Bool                        // an interrupt arrived between commands
 }
 
 func newSession(ctx context.Context, cfg Config, tty *terminal) *session {
@@ -74,6 +75,13 @@ func (s *session) loop(ctx context.Context) error {
 func (s *session) readLine() string {
 	prompt, color := s.cfg.Prompt()
 	s.screen.setPrompt(prompt, color)
+	if s.missedInterrupt.Swap(false) && len(s.keyboard.queue) > 0 { // Ctrl-C just missed a command of a paste
+		_ = flushInput(s.tty.fd)
+		s.keyboard.queue = nil
+	}
+	if len(s.keyboard.queue) == 0 {
+		defer s.missedInterrupt.Store(false) // a signal at an idle prompt is ignored
+	}
 	s.tty.beginLine()
 	s.keyboard.waitForKey()
 	if line, ok := s.keyboard.takeLine(); ok || s.keyboard.runEnded {
@@ -118,6 +126,8 @@ func (s *session) handleSignals() {
 			if cancel := s.cancelCommand.Load(); cancel != nil {
 				_ = flushInput(s.tty.fd) // flush first: anything typed after the command returns belongs to the next line
 				(*cancel)()
+			} else {
+				s.missedInterrupt.Store(true)
 			}
 		}
 	}
