@@ -103,7 +103,7 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 		needed = 3
 	}
 	switch {
-	case l.lastArgQuoted, isPlate && goErr != nil:
+	case l.lastArgQuoted(), isPlate && goErr != nil:
 		return args, defaultAwaitTimeout, nil
 	case err != nil && last > 0 && last == needed:
 		hint := ""

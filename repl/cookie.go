@@ -43,7 +43,7 @@ func resolveCookieFile(c *call) (answer, error) {
 	s := c.shell
 	line := c.CommandLine
 	if line.namesCookieFile() && !filepath.IsAbs(c.Args[1]) {
-		path, err := s.expandHome(c.Args[1], c.lastArgQuoted)
+		path, err := s.expandHome(c.Args[1], c.lastArgQuoted())
 		if err == nil {
 			path, err = filepath.Abs(path)
 		}

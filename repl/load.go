@@ -35,7 +35,7 @@ const placeholderFileName = "the file"
 func sendSavedLot(c *call) (answer, error) {
 	s := c.shell
 	name := c.Args[0]
-	open, err := s.savedLotSource(name, c.lastArgQuoted)
+	open, err := s.savedLotSource(name, c.lastArgQuoted())
 	if err != nil {
 		return answer{}, err
 	}

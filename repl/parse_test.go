@@ -80,12 +80,12 @@ func TestParseRecordsWhereArgumentsBegin(t *testing.T) {
 			t.Errorf("from %d: %q, want %q", i, got, want)
 		}
 	}
-	if w.lastArgQuoted {
+	if w.lastArgQuoted() {
 		t.Error("the last argument counts as quoted")
 	}
 	for line, want := range map[string]bool{`x 2s`: false, `x "2s"`: true, `x '2s' # c`: true, `x 2"s"`: true, `x "a" 2s`: false} {
-		if w, _ := parse(line); w.lastArgQuoted != want {
-			t.Errorf("%s: quoted is %v", line, w.lastArgQuoted)
+		if w, _ := parse(line); w.lastArgQuoted() != want {
+			t.Errorf("%s: quoted is %v", line, w.lastArgQuoted())
 		}
 	}
 }

@@ -32,7 +32,7 @@ func sourceFile(c *call) (answer, error) {
 	if s.sourceDepth == maxSourceDepth {
 		return answer{}, lot.Refuse(lot.Usage, "%s: files source files more than %d deep", name, maxSourceDepth)
 	}
-	path, err := s.expandHome(name, c.lastArgQuoted)
+	path, err := s.expandHome(name, c.lastArgQuoted())
 	if err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "cannot read the commands in %q: %v", name, err)
 	}
