@@ -9,10 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"parking/lot"
 	"parking/repl/lotfile"
@@ -104,7 +105,7 @@ func TestLoadLeavesCommandsOnStdin(t *testing.T) {
 // A signal must end a "load" that is waiting for a pipe, and release the pipe for the next reader.
 func TestLoadOfPipeCanBeInterrupted(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
-	if err := syscall.Mkfifo(path, 0o600); err != nil {
+	if err := unix.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -126,10 +127,12 @@ func TestLoadOfPipeCanBeInterrupted(t *testing.T) {
 	if err := <-done; err == nil || err.Error() != "interrupted" {
 		t.Errorf(`interrupting "load" on a silent pipe: got %v, want "interrupted"`, err)
 	}
-	for err == nil {
-		_, err = writer.WriteString(" ")
+	fds := []unix.PollFd{{Fd: int32(writer.Fd()), Events: unix.POLLHUP}}
+	const timeout = 10_000 // milliseconds
+	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+		_, err = unix.Poll(fds, timeout)
 	}
-	if !errors.Is(err, syscall.EPIPE) {
-		t.Errorf("writing to the pipe afterwards: got %v, want EPIPE", err)
+	if fds[0].Revents == 0 {
+		t.Errorf(`polling the pipe after interrupting "load": it still has a reader (error: %v), want none`, err)
 	}
 }

@@ -135,3 +135,36 @@ func TestQueriesMatchPlainSearch(t *testing.T) {
 		}
 	}
 }
+
+func TestLongPlatesWithTheSameStartAreSorted(t *testing.T) {
+	const start = "ÜÜÜÜÜÜÜÜ" // fills a sort key
+	d := New(NewReplica("larry", 1), DefaultLog)
+	for _, p := range []lot.Plate{start + "B", start, start + "A"} {
+		d.Enter(time.UnixMilli(1), p, 1)
+	}
+
+	var got []lot.Plate
+	for v := range d.Snapshot().Vehicles("") {
+		got = append(got, v.Plate)
+	}
+
+	if want := []lot.Plate{start, start + "A", start + "B"}; !slices.Equal(got, want) {
+		t.Errorf("listing the vehicles: got %q, want %q", got, want)
+	}
+}
+
+func TestInAfterFollowsLaterChanges(t *testing.T) {
+	d := New(NewReplica("larry", 1), DefaultLog)
+	now := time.UnixMilli(1)
+
+	entry := d.Enter(now, "A", 1)
+	afterEntry := d.InAfter(&entry)
+	d.Exit(now, "A", 1)
+	afterExit := d.InAfter(&entry)
+	d.Enter(now, "A", 2)
+	afterReturn := d.InAfter(&entry)
+
+	if got, want := [3]bool{afterEntry, afterExit, afterReturn}, [3]bool{true, false, true}; got != want {
+		t.Errorf("asking about the first entry after an entry, an exit and a return: got %v, want %v", got, want)
+	}
+}

@@ -39,7 +39,7 @@ func TestAmbiguousLotsAreRefused(t *testing.T) {
 		"half a surrogate":    {lotText("A", `B\ud83d`), "line 3: invalid surrogate pair"},
 		"a space":             {lotText("A", "B", "A "), "line 4: A is in the list twice"},
 		"a no-break space":    {lotText("A\u00a01", "A 1"), "line 3: A 1 is in the list twice"},
-		"unsorted plates":     {lotText("B", "A", "C", "D", "C"), "line 6: C is in the list twice"},
+		"unsorted plates":     {lotText("B", "A", "D", "C", "D"), "line 6: D is in the list twice"},
 	} {
 		_, err := Read("x", strings.NewReader(c.text))
 
