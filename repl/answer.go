@@ -1,12 +1,13 @@
 package repl
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
-	"reflect"
 	"strings"
 	"time"
 
@@ -59,28 +60,16 @@ type field struct {
 	value any
 }
 
-// MarshalJSON implements json.Marshaler.
-func (o object) MarshalJSON() ([]byte, error) {
-	var b bytes.Buffer
-	b.WriteByte('{')
-	for i, f := range o {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		fmt.Fprintf(&b, "%q:", f.name)
-		switch v := reflect.ValueOf(f.value); {
-		case v.Kind() == reflect.Slice && v.IsNil():
-			b.WriteString("[]")
-		case v.Kind() == reflect.Map && v.IsNil():
-			b.WriteString("{}")
-		default:
-			if err := writeJSON(&b, f.value); err != nil {
-				return nil, err
-			}
-		}
+// nilAsEmpty overrides the options of encoding/json, which would write null.
+var nilAsEmpty = jsonv2.JoinOptions(jsonv2.FormatNilSliceAsNull(false), jsonv2.FormatNilMapAsNull(false))
+
+// MarshalJSONTo implements [jsonv2.MarshalerTo].
+func (o object) MarshalJSONTo(enc *jsontext.Encoder) error {
+	err := enc.WriteToken(jsontext.BeginObject)
+	for _, f := range o {
+		err = cmp.Or(err, enc.WriteToken(jsontext.String(f.name)), jsonv2.MarshalEncode(enc, f.value, nilAsEmpty))
 	}
-	b.WriteByte('}')
-	return b.Bytes(), nil
+	return cmp.Or(err, enc.WriteToken(jsontext.EndObject))
 }
 
 func writeJSON(w io.Writer, v any) error {
