@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"parking/node/wait"
 	"parking/repl/console"
 	"parking/repl/prompt"
 )
@@ -43,13 +44,13 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 			num, _ := sig.(syscall.Signal)
 			switch {
 			case num == syscall.SIGWINCH || num == syscall.SIGCONT:
-				trySend(s.Resize)
+				wait.TrySend(s.Resize, struct{}{})
 				// A process resumed in the background, as by "bg", can't read the terminal, so its prompt would seem to hang.
 				if num == syscall.SIGCONT && s.Prompting.Load() && prompt.IsBackgroundJob(int(os.Stdin.Fd())) {
 					fmt.Fprintln(os.Stderr, "\n"+`the node is running in the background; run "fg" to return to its prompt`)
 				}
 			case num == syscall.SIGINT && s.Prompting.Load():
-				trySend(s.Interrupt)
+				wait.TrySend(s.Interrupt, struct{}{})
 			case num == syscall.SIGQUIT: // re-raise for the runtime's stack dump
 				signal.Reset(num)
 				go forceExit(s, func() { _ = syscall.Kill(os.Getpid(), num) })
@@ -89,13 +90,6 @@ func withCleanup(parent context.Context, run func(context.Context, *console.Sign
 		sig.HasCleanup.Store(true)
 		return run(ctx, sig)
 	})
-}
-
-func trySend(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // forceExit calls exit, which skips deferred calls, after the cleanup that can't be skipped. If the rescue hangs, another

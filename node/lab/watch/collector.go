@@ -8,6 +8,7 @@ import (
 	"parking/node/event/news"
 	"parking/node/lab/verdict"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 const (
@@ -148,10 +149,7 @@ func (c *collector) update(f func(b *batch, now Millis)) {
 	c.mu.Lock()
 	f(&c.batch, millis(time.Now()))
 	c.mu.Unlock()
-	select {
-	case c.ready <- struct{}{}:
-	default:
-	}
+	wait.TrySend(c.ready, struct{}{})
 }
 
 // isComplete reports whether b is enough to keep the receiver up to date without a snapshot.
