@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"parking/lot/crdt"
+	"parking/node/wait"
 )
 
 // Alive is a liveness probe. It returns nil if the replica, the gates and, once the node is ready, the membership view
@@ -46,10 +47,8 @@ func (c *livenessCheck) run(ctx context.Context, callParts func(begin func(part 
 		callParts(func(part string) { c.pending.Store(part) })
 		return nil, nil
 	})
-	select {
-	case <-answered:
-		return nil
-	case <-ctx.Done():
+	if !wait.Until(ctx, answered) {
 		return fmt.Errorf("no answer from %v", cmp.Or(c.pending.Load(), any("the node")))
 	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"parking/node/wait"
 	"parking/repl/prompt"
 )
 
@@ -54,11 +55,9 @@ func execInterruptible(ctx context.Context, cfg prompt.Config, line string) erro
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
-		select {
-		case <-cfg.Interrupt:
+		if wait.Until(ctx, cfg.Interrupt) {
 			fmt.Println() // move past the echoed ^C
 			cancel()
-		case <-ctx.Done():
 		}
 	}()
 	cfg.History.Add(line)

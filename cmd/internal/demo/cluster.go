@@ -19,6 +19,7 @@ import (
 	"parking/cmd/internal/slides"
 	"parking/lot"
 	"parking/node/lab/watch"
+	"parking/node/wait"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/settings"
@@ -72,10 +73,7 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	printNote(os.Stderr, "%s\n", hint)
 	host.OpenPage(ctx, env, address)
 	if awaitBrowser {
-		select {
-		case <-opened:
-		case <-ctx.Done():
-		}
+		wait.Until(ctx, opened)
 	}
 	return sync.OnceFunc(func() {
 		cancel()

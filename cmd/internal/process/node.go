@@ -149,12 +149,9 @@ func (n *Node) tryConnect(ctx context.Context) bool {
 
 // Wait blocks until the process exits or ctx is done. If both have happened, it returns nil.
 func (n *Node) Wait(ctx context.Context) error {
-	select {
-	case <-n.exited:
-	case <-ctx.Done():
-		if !n.Exited() {
-			return fmt.Errorf("%s still runs: %w", n.Name, context.Cause(ctx))
-		}
+	wait.Until(ctx, n.exited)
+	if !n.Exited() {
+		return fmt.Errorf("%s still runs: %w", n.Name, context.Cause(ctx))
 	}
 	return nil
 }

@@ -150,10 +150,7 @@ func (h *Host) dial(addr string, timeout time.Duration) (*stream, error) {
 			break
 		}
 		n.mu.Unlock()
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+		wait.Until(ctx, changed)
 		n.mu.Lock()
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			return nil, os.ErrDeadlineExceeded
