@@ -49,12 +49,8 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 	search := &nameSearch{settings: s, note: withoutRepeats(note)}
 	for {
 		// Choose in the background, so that Ctrl-C works even if the --data disk hangs.
-		chosen := make(chan error, 1)
-		go func() { chosen <- search.chooseName(ctx) }()
-		var err error
-		select {
-		case err = <-chosen:
-		case <-ctx.Done():
+		err := wait.Abandon(ctx, 0, func() error { return search.chooseName(ctx) })
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if isRefusedLot(err) { // this is search.lotErr: only an empty lot is left
