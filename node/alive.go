@@ -17,10 +17,8 @@ import (
 // all respond before ctx is done. Otherwise the error says which is stuck, or that the node has stopped. A node that is
 // partitioned from all its peers is still alive. Alive may be called before [Node.Run].
 func (n Internals) Alive(ctx context.Context) error {
-	select {
-	case <-n.core.Life.Done():
+	if wait.IsClosed(n.core.Life.Done()) {
 		return errors.New("has ended")
-	default:
 	}
 	return n.liveness.run(ctx, func(begin func(part string)) {
 		begin("the replica")

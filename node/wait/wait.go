@@ -44,6 +44,16 @@ func Until[T any](ctx context.Context, c <-chan T) bool {
 	}
 }
 
+// IsClosed reports whether c has been closed, without blocking. Nothing may ever be sent on c.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
 // TrySend sends v if it can do so without blocking, and otherwise drops it.
 func TrySend[T any](to chan<- T, v T) {
 	select {

@@ -23,6 +23,7 @@ import (
 	"parking/node"
 	"parking/node/core/join"
 	"parking/node/dns"
+	"parking/node/wait"
 	"parking/repl"
 )
 
@@ -280,14 +281,7 @@ func (s *Settings) AwaitsJoin() bool { return !s.IsSet("sname") && len(s.Join) =
 func (s *Settings) IsScript() bool { return s.FirstCommand != nil }
 
 // HasCommand reports whether this is a script whose first command has arrived. Until then, a pipe starts like any other node.
-func (s *Settings) HasCommand() bool {
-	select {
-	case <-s.FirstCommand:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Settings) HasCommand() bool { return wait.IsClosed(s.FirstCommand) }
 
 // IsGuest reports whether this is a script that must not take a stopped member's name, port or vote, because the user
 // has chosen neither its name nor its port.

@@ -261,13 +261,11 @@ func (h *Node) takeOverPages(ctx context.Context) {
 
 // waitsFor says why the node can't run commands yet, or returns "" if it can.
 func (h *Node) waitsFor() string {
-	select {
-	case <-h.Ready():
+	if wait.IsClosed(h.Ready()) {
 		return ""
-	default:
-		_, why := h.Readiness()
-		return cmp.Or(why, "starting")
 	}
+	_, why := h.Readiness()
+	return cmp.Or(why, "starting")
 }
 
 // LimitCores restricts a node with the laptop profile to a third of the cores, unless GOMAXPROCS is set. A laptop

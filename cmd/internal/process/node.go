@@ -157,14 +157,7 @@ func (n *Node) Wait(ctx context.Context) error {
 }
 
 // Exited reports whether the process has exited.
-func (n *Node) Exited() bool {
-	select {
-	case <-n.exited:
-		return true
-	default:
-		return false
-	}
-}
+func (n *Node) Exited() bool { return wait.IsClosed(n.exited) }
 
 // CheckExit returns an error unless the exit code is one of codes. The process must have exited.
 func (n *Node) CheckExit(codes ...int) error {

@@ -9,6 +9,7 @@ import (
 	"parking/node"
 	"parking/node/lab/simnet"
 	"parking/node/testkit"
+	"parking/node/wait"
 )
 
 // A Process is one run of a node. Edit its Config, then call Start, or Build, Launch and AwaitReady in turn.
@@ -67,12 +68,7 @@ func (p *Process) AwaitReady() {
 
 // IsRunning reports whether a launched node has neither exited nor been killed.
 func (p *Process) IsRunning() bool {
-	select {
-	case <-p.Done():
-		return false
-	default:
-		return !p.isKilled.Load()
-	}
+	return !wait.IsClosed(p.Done()) && !p.isKilled.Load()
 }
 
 // Leave shuts the node down gracefully and waits for it to exit. An error from Run fails the test.
