@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -36,9 +37,8 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 	if !signal.Ignored(syscall.SIGHUP) { // respect nohup
 		signal.Notify(in, syscall.SIGHUP)
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var handler sync.WaitGroup
+	handler.Go(func() {
 		var first time.Time // when a signal cancelled ctx
 		for sig := range in {
 			num, _ := sig.(syscall.Signal)
@@ -66,11 +66,11 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 				go forceExit(s, func() { os.Exit(128 + int(num)) })
 			}
 		}
-	}()
+	})
 	s.Stop = func() {
 		signal.Stop(in)
 		close(in)
-		<-done
+		handler.Wait()
 		cancel()
 		hurry()
 	}

@@ -14,6 +14,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -206,12 +207,11 @@ func (c *Console) printEvents(ctx context.Context) (watchCtx context.Context, st
 func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show func(line string)) (watchCtx context.Context, stop func()) {
 	watchCtx, cancel := context.WithCancelCause(ctx)
 	node := c.Shell.Name // changes if the user switches to another node's prompt
-	done := make(chan struct{})
 	opt := c.Shell.Options
 	opt.Events = form
 	receive := c.Shell.Session.Watch(watchCtx, opt)
-	go func() {
-		defer close(done)
+	var receiving sync.WaitGroup
+	receiving.Go(func() {
 		_ = receive(func(line string) {
 			repeatsGreeting := c.GatesInGreeting != "" && strings.HasSuffix(line, c.GatesInGreeting)
 			c.GatesInGreeting = ""
@@ -220,10 +220,10 @@ func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show fun
 			}
 		})
 		cancel(GoneError(node)) // no-op if already cancelled
-	}()
+	})
 	return watchCtx, func() {
 		cancel(nil)
-		<-done
+		receiving.Wait()
 	}
 }
 

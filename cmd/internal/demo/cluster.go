@@ -86,16 +86,13 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
 	s.Presentation.Hub.Sources = s.sources
 	running, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		s.Presentation.Hub.Run(running)
-	}()
+	var hub sync.WaitGroup
+	hub.Go(func() { s.Presentation.Hub.Run(running) })
 	leave := s.Presentation.Hub.Join()
 	return func() {
 		leave()
 		cancel()
-		<-ended
+		hub.Wait()
 	}
 }
 

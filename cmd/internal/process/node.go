@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -195,14 +196,11 @@ func (n *Node) ShowEvents(ctx context.Context, opt repl.Options, show func(line 
 	stop := context.AfterFunc(ctx, cancel)
 	receive := n.Client.Watch(watching, opt)
 	stop()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = receive(show)
-	}()
+	var receiving sync.WaitGroup
+	receiving.Go(func() { _ = receive(show) })
 	n.stopEvents = func() {
 		cancel()
-		<-ended
+		receiving.Wait()
 	}
 }
 
