@@ -120,7 +120,6 @@ func (ns *nameSearch) chooseName(ctx context.Context) error {
 		Join:       s.Join,
 		Lookup:     dns.Lookup,
 		Dialer:     tcpDialer{},
-		Kind:       s.Ledger,
 		RuntimeDir: dir,
 		IsLocal:    join.IsLocal,
 		Stored:     storedLots(s),

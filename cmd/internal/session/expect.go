@@ -18,7 +18,6 @@ import (
 type expectation struct {
 	line         int              // line number
 	text         string           // without indentation or raftPrefix
-	isForRaft    bool             // the line had raftPrefix
 	expectedRows iter.Seq[string] // one row, or several from a range such as 1-4
 	field                         // set only if expectedRows is nil
 }

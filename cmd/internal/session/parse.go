@@ -154,8 +154,7 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 		return errors.New(`an indented line is expected output, so it must follow "NAME> COMMAND"; move it or unindent it`)
 	}
 	expected := &p.command.expected
-	isForRaft := strings.EqualFold(words[0], raftPrefix)
-	if isForRaft {
+	if strings.EqualFold(words[0], raftPrefix) {
 		expected = &p.command.expectedOnRaft
 		words = words[1:]
 		text = strings.TrimLeftFunc(text[len(raftPrefix):], unicode.IsSpace)
@@ -167,7 +166,6 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 		return errors.New("can't check both text and JSON fields (.PATH = VALUE) in one answer; use one kind, or repeat the command")
 	}
 	e, err := newExpectation(n, text, words)
-	e.isForRaft = isForRaft
 	*expected = append(*expected, e)
 	return err
 }
