@@ -58,11 +58,7 @@ func (m stateMachine) Snapshot() (encode func() []byte) {
 		clock = d.Clock()
 	})
 	return func() []byte {
-		s := &wire.LogState{Clock: uint64(clock)}
-		for c := range state.Chunks {
-			s.Chunks = append(s.Chunks, c)
-		}
-		return marshal(s)
+		return marshal(&wire.LogState{Clock: uint64(clock), Chunks: slices.Collect(state.Chunks)})
 	}
 }
 

@@ -165,8 +165,7 @@ func decodeOptions(o *wire.Options) (repl.Options, error) {
 	}
 	opt := repl.Options{Format: f, Color: o.GetColor(), Width: int(min(o.GetWidth(), 10000))}
 	if o.Ack != nil {
-		ack := int(min(o.GetAck(), node.MaxAck))
-		opt.Ack = &ack
+		opt.Ack = new(int(min(o.GetAck(), node.MaxAck)))
 	}
 	return opt, nil
 }

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -91,9 +92,7 @@ func (s *Settings) ParsePodIP() error {
 		return fmt.Errorf("invalid --pod-ip %.80q: expected the pod's IP address, as given by status.podIP", s.PodIP)
 	}
 	s.Addr = ip.Unmap()
-	if s.Port == 0 {
-		s.Port = NetworkPort
-	}
+	s.Port = cmp.Or(s.Port, NetworkPort)
 	return nil
 }
 

@@ -183,9 +183,7 @@ func fitPowerLaw(points []chart.Point) (g powerLaw, ok bool) {
 		if int(p.X) != g.To {
 			different++
 		}
-		if g.From == 0 {
-			g.From = int(p.X)
-		}
+		g.From = cmp.Or(g.From, int(p.X))
 		g.To = int(p.X)
 		x, y := math.Log(p.X), math.Log(p.Y)
 		n++

@@ -7,6 +7,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -86,9 +87,7 @@ func New(c Cluster, info Info, address netip.AddrPort, key string) *Server {
 		streams:      make(chan struct{}, maxStreams),
 		writeTimeout: writeTimeout,
 	}
-	if info.Session == "" {
-		info.Session = fmt.Sprintf("%.8x", sha256.Sum256([]byte(s.key)))
-	}
+	info.Session = cmp.Or(info.Session, fmt.Sprintf("%.8x", sha256.Sum256([]byte(s.key))))
 	s.cluster.Store(&c)
 	s.info.Store(&info)
 	return s
