@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -54,4 +55,25 @@ func OpenText(content, name, path string, canWait bool) (*os.File, error) {
 		return nil, lot.Refuse(lot.Usage, "cannot read %s in %q: %v", content, name, safefile.Cause(err))
 	}
 	return f, nil
+}
+
+// openPipe is OpenText for a named pipe. It waits until the pipe has a writer or ctx is done.
+func openPipe(ctx context.Context, content, name, path string) (*os.File, error) {
+	opened := make(chan struct{})
+	defer close(opened)
+	stop := context.AfterFunc(ctx, func() {
+		if writer, err := os.OpenFile(path, os.O_RDWR, 0); err == nil { // nothing else ends the wait
+			<-opened
+			_ = writer.Close()
+		}
+	})
+	defer stop()
+	return OpenText(content, name, path, true)
+}
+
+// IsStdin reports whether path leads to standard input, as /dev/stdin does.
+func IsStdin(path string) bool {
+	in, _ := os.Stdin.Stat()
+	file, _ := os.Stat(path)
+	return os.SameFile(in, file)
 }

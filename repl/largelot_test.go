@@ -81,7 +81,7 @@ func TestLoadRefusesLargeFile(t *testing.T) {
 // The error must quote the file name that the user typed, even though the node does the parsing.
 func TestLoadNamesDamagedFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lot.json")
-	if err := os.WriteFile(file, []byte(exampleLot[:200]), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.Repeat(" ", checkedSize)+exampleLot[:200]), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	withCluster(t, func(t *testing.T, l *testCluster) {

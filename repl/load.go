@@ -1,14 +1,8 @@
 package repl
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -19,13 +13,7 @@ import (
 	"parking/node/wait"
 	"parking/repl/lotfile"
 	"parking/repl/safefile"
-	"parking/repl/spelling"
 )
-
-// inlineFilePrefix marks an argument of "load" as the file's contents, gzipped and base64-encoded, rather than its name.
-// The terminal sends the contents because the node may not have access to the file. The two may run different versions,
-// so the prefix must never change.
-const inlineFilePrefix = "gzip:"
 
 // placeholderFileName stands in for the file's name in the node's errors, until the terminal substitutes the real one.
 // Terminals of every version expect it, quoted, at the start of the message.
@@ -35,12 +23,12 @@ const placeholderFileName = "the file"
 func sendSavedLot(c *call) (answer, error) {
 	s := c.shell
 	name := c.Args[0]
-	open, err := s.savedLotSource(name, c.lastArgQuoted())
+	var line strings.Builder
+	hash := sha256.New()
+	open, err := c.savedLotSource(name)
 	if err != nil {
 		return answer{}, err
 	}
-	var line strings.Builder
-	hash := sha256.New()
 	err = wait.Abandon(c.ctx, 0, func() error { // a pipe may block forever
 		f, err := open()
 		if err != nil {
@@ -73,15 +61,17 @@ func sendSavedLot(c *call) (answer, error) {
 }
 
 // savedLotSource returns a function that opens what "load" is to read: a file, a pipe or standard input.
-func (s *Shell) savedLotSource(name string, isQuoted bool) (open func() (io.ReadCloser, error), err error) {
-	if name == streamName || name == "/dev/stdin" {
+func (c *call) savedLotSource(name string) (open func() (io.ReadCloser, error), err error) {
+	s := c.shell
+	stdinIsTaken := lot.Refuse(lot.Usage, `"load %s" needs standard input, but the commands come from there; `+
+		`name a file, or run: parking attach %s -c 'load -' < FILE`, name, s.Name)
+	if name == streamName {
 		if s.Stdin == nil {
-			return nil, lot.Refuse(lot.Usage, `"load %s" needs standard input, but the commands come from there; `+
-				`name a file, or run: parking attach %s -c 'load -' < FILE`, name, s.Name)
+			return nil, stdinIsTaken
 		}
 		return func() (io.ReadCloser, error) { return io.NopCloser(s.Stdin), nil }, nil
 	}
-	path, err := s.savedLotPath(name, isQuoted)
+	path, err := s.savedLotPath(name, c.lastArgQuoted())
 	if err != nil {
 		return nil, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
 	}
@@ -90,43 +80,18 @@ func (s *Shell) savedLotSource(name string, isQuoted bool) (open func() (io.Read
 		path = name
 	}
 	path = s.locate(path)
-	info, err := os.Stat(path)
-	switch {
+	switch info, err := os.Stat(path); {
 	case err != nil: // reported by OpenText
 	case info.IsDir():
 		return nil, lot.Refuse(lot.Usage, `%q is a directory; name a file that "save" has written`, name)
 	case info.Size() > lotfile.MaxSize:
 		return nil, lotfile.TooLarge(name)
+	case s.Stdin == nil && IsStdin(path):
+		return nil, stdinIsTaken
+	case info.Mode()&fs.ModeNamedPipe != 0:
+		return func() (io.ReadCloser, error) { return openPipe(c.ctx, "the lot", name, path) }, nil
 	}
-	isPipe := err == nil && info.Mode()&fs.ModeNamedPipe != 0
-	return func() (io.ReadCloser, error) { return OpenText("the lot", name, path, isPipe) }, nil
-}
-
-// writeLoadLine writes the command that carries file to the node. The node validates the lot, so the terminal parses only a
-// file that doesn't begin like one. That way, it refuses other files without reading much of them.
-func writeLoadLine(line *strings.Builder, name string, file io.Reader) error {
-	line.WriteString("load " + inlineFilePrefix)
-	encoder := base64.NewEncoder(base64.RawStdEncoding, line)
-	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
-	limited := &io.LimitedReader{R: file, N: lotfile.MaxSize + 1}
-	content := bufio.NewReaderSize(io.TeeReader(limited, compressor), 64<<10)
-	head, err := content.Peek(lotfile.HeadSize)
-	var refusal error
-	switch {
-	case err != nil && !errors.Is(err, io.EOF):
-	case lotfile.Recognize(spelling.DecodeText(bytes.NewReader(head))):
-		_, err = io.Copy(io.Discard, content)
-	default:
-		err = nil
-		_, refusal = lotfile.Read(name, content)
-	}
-	switch {
-	case limited.N == 0:
-		return lotfile.TooLarge(name)
-	case err != nil:
-		return lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, safefile.Cause(err))
-	}
-	return cmp.Or(refusal, compressor.Close(), encoder.Close())
+	return func() (io.ReadCloser, error) { return OpenText("the lot", name, path, false) }, nil
 }
 
 var loadCommand = &Command{
@@ -150,11 +115,7 @@ func loadLot(c *call) (answer, error) {
 		return answer{}, lot.Refuse(lot.Usage,
 			`"load" reads a file, which only a prompt in a terminal can do; type "parking attach %s" there`, c.node.Name())
 	}
-	decompressor, err := gzip.NewReader(base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(encoded)))
-	if err != nil {
-		return answer{}, lot.Refuse(lot.Usage, "the terminal has sent a damaged file: %v", err)
-	}
-	saved, err := lotfile.Read(placeholderFileName, decompressor)
+	saved, err := readInlineLot(placeholderFileName, encoded)
 	if err != nil {
 		return answer{}, err
 	}

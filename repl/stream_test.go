@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/lot"
+	"parking/node/wait"
 	"parking/repl/lotfile"
 )
 
@@ -30,7 +32,7 @@ func (a *terminal) pipe(ctx context.Context, line string, stdin io.Reader) (stri
 func TestLotPassesThroughStreams(t *testing.T) {
 	saved := strings.ReplaceAll(exampleLot, "2026-", "2000-") // virtual time starts in 2000
 	formatLast := strings.TrimSuffix(strings.Replace(saved, `"format":"parking lot",`, "", 1), "}\n") +
-		strings.Repeat(" ", lotfile.HeadSize) + `,"format":"parking lot"}`
+		strings.Repeat(" ", checkedSize) + `,"format":"parking lot"}`
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
 		for _, input := range []string{formatLast, saved} {
@@ -89,6 +91,45 @@ func TestFailedSavePrintsNoLot(t *testing.T) {
 		if _, readErr := lotfile.Read("-", strings.NewReader(out.String())); err == nil || readErr == nil {
 			t.Fatalf(`running "save -" on %+v: got %q, %v; want an error and no lot`, session, &out, err)
 		}
+	}
+}
+
+// The node has to hold whatever it is sent, so damage that doesn't compress must stay at the terminal.
+func TestLargeDamageIsNotSent(t *testing.T) {
+	valid := `{"format":"parking lot",`
+	for name, c := range map[string]struct {
+		start string
+		limit int64 // bytes of noise that may be read
+	}{
+		"early": {valid, checkedSize},
+		"late":  {valid + strings.Repeat(" ", checkedSize), longLoadLine},
+	} {
+		noise := &io.LimitedReader{R: rand.NewChaCha8([32]byte{}), N: longLoadLine}
+
+		err := writeLoadLine(new(strings.Builder), "x", io.MultiReader(strings.NewReader(c.start), noise))
+
+		if read := longLoadLine - noise.N; lot.CodeOf(err) != lot.Usage || read > c.limit {
+			t.Errorf("preparing a lot with %s damage: got %v after %d bytes, want a refusal within %d", name, err, read, c.limit)
+		}
+	}
+}
+
+// A reader that was left waiting for a writer would take the data meant for the next "load".
+func TestOpeningPipeCanBeInterrupted(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "pipe")
+	if err := unix.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+
+	err := wait.Abandon(ctx, 10*time.Second, func() error {
+		f, err := openPipe(ctx, "the lot", "pipe", path)
+		return errors.Join(err, f.Close())
+	})
+
+	if err != nil {
+		t.Errorf("opening a pipe without a writer after an interrupt: got %v, want it to return", err)
 	}
 }
 

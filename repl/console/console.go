@@ -61,7 +61,7 @@ func New(t *Terminal, n Node) *Console {
 		Events:  c.showEvents.Store,
 		Expand:  t.ExpandHome,
 	}
-	if t.Scripted() && !slices.ContainsFunc(t.Files, isStdin) {
+	if t.Scripted() && !slices.ContainsFunc(t.Files, repl.IsStdin) {
 		c.Shell.Stdin = os.Stdin
 	}
 	if t.Interactive() {
@@ -70,13 +70,6 @@ func New(t *Terminal, n Node) *Console {
 		c.Shell.ScriptWidth, _, _ = term.GetSize(int(os.Stdout.Fd())) // 0 for a pipe or a file
 	}
 	return c
-}
-
-// isStdin reports whether path leads to standard input, as /dev/stdin does.
-func isStdin(path string) bool {
-	in, _ := os.Stdin.Stat()
-	file, _ := os.Stat(path)
-	return os.SameFile(in, file)
 }
 
 // Run executes commands until input runs out, the user quits, a script fails or ctx is done. Pass the result to
@@ -166,7 +159,7 @@ func (c *Console) runStdin(ctx context.Context) error {
 // readStdin executes stdin line by line. Redirected input stops at the first error, but a user at a terminal can retry.
 func (c *Console) readStdin(ctx context.Context) error {
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
-		if !c.isAttached() && isStdin(os.DevNull) {
+		if !c.isAttached() && repl.IsStdin(os.DevNull) {
 			fmt.Fprintln(c.Remarks, `note: exiting because standard input is /dev/null; use "parking serve" to run in the background`)
 		}
 		return c.Shell.Run(ctx, "stdin", c.stdin)

@@ -21,7 +21,7 @@ import (
 // Read parses and validates a saved lot as it arrives, and stops at the first mistake. The file's name is only used in errors.
 func Read(name string, r io.Reader) (Lot, error) {
 	source := bufio.NewReader(spelling.DecodeText(r))
-	head, _ := source.Peek(HeadSize) // the decoder will meet the same error
+	head, _ := source.Peek(headSize) // the decoder will meet the same error
 	head = bytes.Clone(head)
 	p := &parser{
 		window: window{source: source},

@@ -16,13 +16,13 @@ import (
 
 // This file tells saved lots, even damaged ones, from other files.
 
-// HeadSize is how many bytes it normally takes to recognize a saved lot.
-const HeadSize = 1 << 10
+// headSize is how many bytes it normally takes to recognize a saved lot.
+const headSize = 1 << 10
 
 // Recognize reports whether r has a saved lot's "format" field, even if the rest is damaged. "save" won't overwrite any
 // other non-empty file, and "load" won't accept one.
 func Recognize(r io.Reader) bool {
-	first, _ := io.ReadAll(io.LimitReader(r, HeadSize))
+	first, _ := io.ReadAll(io.LimitReader(r, headSize))
 	if beginsLikeSavedLot(first) {
 		return true
 	}
