@@ -132,6 +132,9 @@ func TestSaveKeepsOlderFile(t *testing.T) {
 		err := s.Exec(t.Context(), "save "+file)
 		text, _ := os.ReadFile(file)
 		files, _ := os.ReadDir(dir)
+		if session.err != nil && err != nil && err.Error() != want {
+			t.Errorf("after %s: got %q, want only the node's error %q", session.text, err, want)
+		}
 		if err == nil || !strings.Contains(err.Error(), want) || string(text) != exampleLot || len(files) != 1 {
 			t.Fatalf("after %s: %v, want %q; the directory has %v, and the file\n%s", session.text, err, want, files, text)
 		}

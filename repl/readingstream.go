@@ -1,8 +1,10 @@
 package repl
 
 import (
+	"cmp"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
+	"errors"
 	"io"
 
 	"parking/lot"
@@ -35,7 +37,7 @@ func openReading(source io.Reader) (*readingStream, error) {
 	for {
 		token, err := r.decoder.ReadToken()
 		if err != nil {
-			return nil, err
+			return nil, withoutDecoderPrefix(err)
 		}
 		switch name := token.String(); {
 		case token.Kind() == '[':
@@ -47,10 +49,13 @@ func openReading(source io.Reader) (*readingStream, error) {
 			err = r.decoder.SkipValue()
 		}
 		if err != nil {
-			return nil, err
+			return nil, withoutDecoderPrefix(err)
 		}
 	}
 }
+
+// withoutDecoderPrefix returns the source's own error, which the decoder wraps in one that names its package.
+func withoutDecoderPrefix(err error) error { return cmp.Or(errors.Unwrap(err), err) }
 
 // isEmpty is false on truncated input, so that vehicles reports the error.
 func (r *readingStream) isEmpty() bool { return r.decoder.PeekKind() == ']' }
@@ -60,7 +65,7 @@ func (r *readingStream) vehicles(yield func(lot.Vehicle, error) bool) {
 	var v lot.Vehicle
 	for !r.isEmpty() {
 		v = lot.Vehicle{}
-		r.err = json.UnmarshalDecode(r.decoder, &v)
+		r.err = withoutDecoderPrefix(json.UnmarshalDecode(r.decoder, &v))
 		if !yield(v, r.err) || r.err != nil {
 			return
 		}
