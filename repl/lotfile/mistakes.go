@@ -87,6 +87,14 @@ func repeatedField(name string) error {
 	return fmt.Errorf(`the field %.40q appears twice; merge the two, or put "},{" between vehicles`, name)
 }
 
+func isMisspelling(name, want string) bool {
+	return fieldExamples[name] == "" && spelling.DidYouMean(name, []string{want}, "") != ""
+}
+
+func misspeltField(name, want string) error {
+	return fmt.Errorf("the field %.40q must be %q", name, want)
+}
+
 var kindNames = map[jsontext.Kind]string{
 	'"': "a string", '0': "a number", 't': "true", 'f': "false", '[': "a list", '{': "an object",
 }
@@ -161,8 +169,8 @@ func checkFields(present map[string]int, wanted ...string) (misspelt string, _ e
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(present)) {
-			if fieldExamples[name] == "" && spelling.DidYouMean(name, []string{want}, "") != "" {
-				return name, fmt.Errorf("the field %.40q must be %q", name, want)
+			if isMisspelling(name, want) {
+				return name, misspeltField(name, want)
 			}
 		}
 		if want != "conflicts" { // the only optional one

@@ -32,6 +32,9 @@ func TestAmbiguousLotsAreRefused(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"two lists":           {lotHead + a + "],\n" + `"vehicles":[` + b + "]}", `line 3: the field "vehicles" appears twice`},
 		"two cases of a list": {lotHead + a + "],\n" + `"Vehicles":[` + b + "]}", `line 3: the field "vehicles" appears twice`},
+		"a misspelt list":     {lotHead + a + "],\n" + `"vehicle":[` + b + "]}", `line 3: the field "vehicle" must be "vehicles"`},
+		"a stray vehicle":     {lotHead + a + "],\n" + b[1:], "line 3: a vehicle is outside the list"},
+		"its format last":     {`{"vehicles":[` + vehicleText("") + `],"format":"x"}`, "line 1 at vehicle 1: the plate is empty"},
 		"merged vehicles":     {lotHead + open(a) + ",\n" + b[1:] + "]}", `line 3: the field "plate" appears twice`},
 		"two cases of a name": {lotHead + open(a) + ",\n" + `"PLATE":"B"}]}`, `line 3: the field "PLATE" appears twice`},
 		"nested vehicle":      {lotHead + open(a) + `,"conflicts":[` + b + "]}]}", `line 2 at A: the vehicle "B" is inside its "conflicts"`},

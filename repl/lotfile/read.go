@@ -124,6 +124,10 @@ func (p *parser) parseField(name string) error {
 	switch {
 	case name == "vehicles":
 		return p.parseVehicles()
+	case name == "plate":
+		return p.explain(errors.New(`a vehicle is outside the list; move it into "vehicles"`), "")
+	case p.decoder.PeekKind() == '[' && isMisspelling(name, "vehicles"):
+		return p.explain(misspeltField(name, "vehicles"), "")
 	case !isKnown:
 		return p.explain(p.decoder.SkipValue(), "")
 	}
