@@ -12,8 +12,8 @@ var (
 	// quotedCell matches a row with a whole command in its first cell. A spreadsheet quotes it, and doubles its own quotes.
 	quotedCell = regexp.MustCompile(`^"((?:[^"]|"")*)"[,;\t]*$`)
 	// entryRow matches a row whose first cell is track_entry, and captures the separator, which depends on the locale. Tabs
-	// also separate ordinary words, so those rows must have a plate and a gate.
-	entryRow = regexp.MustCompile(`^"?(?i:track_entry)"?(?:([,;])\S|(\t)[^\t]+\t\d+\t*$)`)
+	// also separate ordinary words, so those rows must have a gate, and a plate that would otherwise fall apart.
+	entryRow = regexp.MustCompile(`^"?(?i:track_entry)"?(?:([,;])\S|(\t)[^\t\\]+ [^\t\\]+\t\d+\t*$)`)
 )
 
 // rewriteRow converts a row of a spreadsheet, saved as CSV, to an ordinary command line. Other lines pass through unchanged.

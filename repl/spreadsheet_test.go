@@ -18,6 +18,8 @@ func TestRowsOfSpreadsheets(t *testing.T) {
 		`"track_entry";"#1 O'HARA";"1"`: "#1 O'HARA",
 		`track_entry,"""ABC 123""",1`:   "ABC 123",
 		`track_entry, "ABC 123", 1`:     "ABC 123", // the rest aren't rows
+		"track_entry\tA\\ B\t1":         "A B",
+		"track_entry\tAB,\t1":           "AB",
 		`"track_entry" "ABC 123" "1"`:   "ABC 123",
 		"track_entry\tABC 1\t# gate\t2": "ABC",
 	} {
