@@ -53,11 +53,11 @@ func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFla
 	if err != nil {
 		return err
 	}
-	timeout := host.AttachTimeout
+	start, timeout := host.StartTimeout, host.AttachTimeout
 	if t.Interactive() {
-		timeout = 0
+		start, timeout = 0, 0
 	}
-	client, e, err := host.DialNode(ctx, t.Env, name, cluster, timeout)
+	client, e, err := host.DialNode(ctx, t.Env, name, cluster, start, timeout)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func StreamEvents(ctx context.Context, t settings.TerminalFlags, name, cluster s
 		return err
 	}
 	opt.Events = repl.AllEvents
-	client, e, err := DialNode(ctx, t.Env, name, cluster, 0)
+	client, e, err := DialNode(ctx, t.Env, name, cluster, StartTimeout, 0)
 	if err != nil {
 		return err
 	}

@@ -20,12 +20,10 @@ import (
 )
 
 // DialNode connects to a local node and waits until it is ready for commands. It is for subcommands such as "parking
-// attach"; prefixes at a prompt go through [ConnectHere].
-//
-// A user can wait without limit, and passes a zero timeout. A script may have started the node just now, so with a timeout,
-// DialNode also gives it a moment to appear.
+// attach"; prefixes at a prompt go through [ConnectHere]. The node has until start to appear, and then until timeout to get
+// ready. A zero timeout means no limit.
 func DialNode(
-	ctx context.Context, env settings.Env, name, cluster string, timeout time.Duration,
+	ctx context.Context, env settings.Env, name, cluster string, start, timeout time.Duration,
 ) (*attach.Client, rundir.LiveNode, error) {
 	begin := time.Now()
 	for {
@@ -34,7 +32,7 @@ func DialNode(
 		if err == nil {
 			client, err = dialReady(ctx, e, timeout)
 		}
-		mayBeStarting := timeout > 0 && errors.Is(err, lot.Unreachable) && time.Since(begin) < startTimeout
+		mayBeStarting := errors.Is(err, lot.Unreachable) && time.Since(begin) < start
 		if !mayBeStarting || !wait.For(ctx, startPoll) {
 			return client, e, err
 		}
@@ -55,8 +53,8 @@ func dialReady(ctx context.Context, e rundir.LiveNode, timeout time.Duration) (*
 
 const (
 	AttachTimeout = 30 * time.Second // how long "parking attach" waits for a node to be ready for a script
+	StartTimeout  = 2 * time.Second  // how long it waits for a node that a script may have just started
 	attachPoll    = 200 * time.Millisecond
-	startTimeout  = 2 * time.Second // how long it waits for a node that isn't there yet
 	startPoll     = 20 * time.Millisecond
 )
 
