@@ -92,7 +92,8 @@ var colorSequence = regexp.MustCompile(`\x1b\[([0-9;]*)m`)
 // Viewers lay out text by the Unicode bidi algorithm, which makes a Hebrew or Arabic plate swap places with the number
 // after it. A left-to-right mark at the plate's end isolates it. The page's dom.js has the same rule.
 var (
-	rightToLeft = regexp.MustCompile(`[\p{Hebrew}\p{Arabic}\p{Syriac}\p{Thaana}\p{Nko}\p{Adlam}]`)
+	// rightToLeft matches a command or an indented row with such a letter. Commentary is neither, and keeps its own direction.
+	rightToLeft = regexp.MustCompile(`^(?:\x1b\[[0-9;]*m)*(?: |[a-z0-9-]+> ).*[\p{Hebrew}\p{Arabic}\p{Syriac}\p{Thaana}\p{Nko}\p{Adlam}]`)
 	// plateEnd matches a gap between columns, or the gate or duration that ends a command.
 	plateEnd = regexp.MustCompile(`  +|["',]* \d\w*(?:[);]|\x1b\[[0-9;]*m)*(?: +#|$)`)
 )

@@ -46,11 +46,12 @@ func TestPictureIsolatesRightToLeftPlates(t *testing.T) {
 	for _, want := range []string{ // | stands for a left-to-right mark
 		" אבג|   1|   larry",
 		" أ ب ج 123|   1|   larry",
-		"track_entry אבג| 1",
-		"\x1b[1mtrack_entry \"אב 12|\" 1\x1b[22m",
-		`track_entry("אב|", 1) # why`,
-		`gate 1 enter "אב 12"`,
-		"await vehicle אבג| 5s",
+		"\x1b[36mlarry> \x1b[0mtrack_entry אבג| 1",
+		"larry> \x1b[1mtrack_entry \"אב 12|\" 1\x1b[22m",
+		`larry> track_entry("אב|", 1) # why`,
+		`larry> gate 1 enter "אב 12"`,
+		"larry> await vehicle אבג| 5s",
+		"\x1b[1mהרכב  נכנס בשער 3\x1b[22m", // commentary
 		" ABC   1   larry",
 	} {
 		line := strings.ReplaceAll(want, "|", "")

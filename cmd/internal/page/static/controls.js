@@ -1,6 +1,6 @@
 // The selected node, and the buttons. Each button shows the command that does the same.
 import { findActions } from './actions.js';
-import { $, make, makeVerbatim, setText } from './dom.js';
+import { $, isolatePlates, make, makeVerbatim, setText } from './dom.js';
 import { setNameLabel } from './namelabel.js';
 
 export class Controls {
@@ -53,7 +53,7 @@ export class Controls {
     actions.forEach(({ label, node, line, isOff }, i) => {
       const button = bar.children[i];
       setNameLabel(button.querySelector('b'), label, this.page.rows.names);
-      setText(button.querySelector('code'), line);
+      setText(button.querySelector('code'), isolatePlates(line));
       button.setAttribute('aria-disabled', !!isOff); // a disabled button would lose the focus
       button.onclick = () => {
         if (isOff) return;

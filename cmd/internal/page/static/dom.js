@@ -24,8 +24,8 @@ export function setText(element, text) {
   element.written = text;
   if (isSame) return;
   element.replaceChildren();
-  String(text ?? '').split(QUOTED_COMMAND).map(isolatePlates).forEach((part, i) => {
-    if (i % 2) makeVerbatim('span', '', element).append(part);
+  String(text ?? '').split(QUOTED_COMMAND).forEach((part, i) => {
+    if (i % 2) makeVerbatim('span', '', element).append(isolatePlates(part));
     else if (part) element.append(part);
   });
 }

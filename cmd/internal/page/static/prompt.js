@@ -85,8 +85,8 @@ export class Prompt {
   /** Opens a panel with the whole answer. */
   open({ node, line, answer, title = `${node}> ${line}` }) {
     $('#answer b').translate = !line;
-    setText($('#answer b'), title);
-    setText($('#answer pre'), answer.replace(/\s+$/, ''));
+    setText($('#answer b'), isolatePlates(title));
+    setText($('#answer pre'), isolatePlates(answer.replace(/\s+$/, '')));
     $('#answer pre').classList.toggle('sentence', countLines(answer) === 1);
     $('#answer').showPopover();
   }

@@ -1,4 +1,4 @@
-import { make, makeVerbatim, setText } from './dom.js';
+import { isolatePlates, make, makeVerbatim, setText } from './dom.js';
 
 const MARGIN = 8; // pixels between the tip and the edge of the window
 
@@ -27,7 +27,7 @@ export class Tip {
   write({ what, more = '', command = '' }) {
     setText(this.what, what);
     setText(this.more, more);
-    setText(this.command, command);
+    setText(this.command, isolatePlates(command ?? ''));
     this.root.hidden = false;
     return this.root.getBoundingClientRect();
   }

@@ -1,3 +1,4 @@
+import { setText } from '../dom.js';
 import test from 'node:test';
 import { browser, reply } from './browser.js';
 import { equal } from './cluster.js';
@@ -188,4 +189,12 @@ test('prompt: a Hebrew plate is isolated from its gate', async () => {
 
   equal(shown(), 'gary> track_entry אבג\u200e 1Read 2 linesABC  1', 'the line below the picture');
   equal(panel(), 'gary> track_entry אבג\u200e 1: ABC     1\nאב 12\u200e   2', 'the panel');
+});
+
+test('prompt: Hebrew prose keeps its own direction', () => {
+  const heading = document.createElement('h2');
+
+  setText(heading, 'שיעור 3');
+
+  equal(heading.textContent, 'שיעור 3', 'a heading that ends in a number');
 });
