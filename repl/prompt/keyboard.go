@@ -26,7 +26,9 @@ const (
 	// signal for that.
 	foregroundPoll = 50 * time.Millisecond
 	// maxTypeahead is the queue length at which readTypeahead stops reading.
-	maxTypeahead = 1000
+	maxTypeahead = 100_000
+	// pasteGap is how long readTypeahead waits for the next part of a paste.
+	pasteGap = 20 * time.Millisecond
 )
 
 // A keyboard is a [goprompt.ConsoleParser] that feeds terminal input to go-prompt one key at a time.
@@ -214,9 +216,12 @@ func (k *keyboard) read(deadline time.Time) error {
 
 // readTypeahead queues the input that arrived between Enter and the start of the command. The terminal was still in raw
 // mode then, so Ctrl-C shows up as a byte rather than a signal. In that case it clears the queue and returns true.
+//
+// It also takes in the rest of a long paste, which would fill the terminal's buffer and keep Ctrl-C from getting through.
 func (k *keyboard) readTypeahead() (interrupted bool) {
-	for k.tty.hasInput() && len(k.queue) < maxTypeahead {
-		if err := k.read(time.Time{}); err != nil {
+	isPasting := func() bool { return len(k.queue) > 0 && time.Since(k.lastRead) < pasteGap }
+	for len(k.queue) < maxTypeahead && (k.tty.hasInput() || isPasting()) {
+		if err := k.read(time.Now().Add(pasteGap)); err != nil {
 			break
 		}
 	}
