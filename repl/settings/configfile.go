@@ -163,6 +163,12 @@ func configFileError(path string, text []byte, err error) error {
 // errorLine returns the line to check. A missing colon, quote or bracket is only noticed further down, so it prefers
 // the line on which the token or list began.
 func errorLine(err *yaml.LoadError, text []rune) int {
+	var above yaml.Node
+	if yaml.Load([]byte(string(text[:min(err.Mark.Index, len(text))])), &above) == nil && len(above.Content) > 0 {
+		if first := above.Content[0]; first.Value != "" { // the first setting has no colon, so it began a long string
+			return first.Line
+		}
+	}
 	from := func(m yaml.Mark) string { return string(text[min(m.Index, len(text)):]) }
 	isTab := strings.HasPrefix(from(err.Mark), "\t") // noticed while scanning the value above it
 	inToken := err.Stage == yaml.ScannerStage && err.ContextMark.Line > 0 && !isTab

@@ -66,6 +66,9 @@ func (s Sources) load(f *pflag.Flag, env Env, path string, file map[string][]str
 	// Empty means unset, but Settings.Check must reject an empty cookie.
 	isUnset := func(text string) bool { return f.Name != "cookie" && len(words(f, text)) == 0 }
 	text, inEnv := env.Lookup(EnvVariable(f.Name))
+	if f.Name == "data" { // a pair of quotes is refused, rather than let the lot stay in memory
+		isUnset = func(text string) bool { return text == "" }
+	}
 	if isUISwitch(f) && strings.Contains(text, ":") {
 		inEnv = false // an address is meant for nodes
 	}

@@ -136,6 +136,8 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 		"<<:\n  ack: 1\n  ack: 2\n":             "line 3: this setting appears twice",
 		"cookie: \"limozeen\nui: off\n":         "check line 1",
 		"# ours\nack: 1\n\tui: off\n":           "check line 3",
+		"spaces:5\ngates: 3\n":                  "check line 1",
+		"# ours\nspaces 5\ngates: 3\n":          "check line 2",
 		"ack: 1\ngates:2\nui: off\n":            "check line 2",
 		"colour:\n":                             `unknown setting "colour"`,
 		"```\ncookie: limozeen\n":               "check line 1",
