@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -82,6 +83,18 @@ func TestCtrlCBetweenPastedCommands(t *testing.T) {
 
 	s.waitRows("larry> interrupt-after", "larry>")
 	s.waitExecuted("interrupt-after")
+}
+
+// Ctrl-C can't get past input that doesn't fit in the terminal's buffer, so a paste must not be left there.
+func TestCtrlCDuringLongPaste(t *testing.T) {
+	s := startHelper(t, 16, 60, "")
+	s.send("wait\r" + strings.Repeat("say dropped\r", 1200))
+	s.waitBottom("waiting")
+
+	s.send("\x03")
+
+	s.waitPrompt()
+	s.waitExecuted("wait")
 }
 
 func TestTypeAhead(t *testing.T) {
