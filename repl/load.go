@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 
@@ -108,6 +109,10 @@ var loadCommand = &Command{
 	runAtTerminal: sendSavedLot,
 }
 
+// largeLoad is the number of vehicles above which "load" collects its garbage at once. It leaves three times the lot's own size
+// behind, and the heap would otherwise keep growing while the other nodes fetch the lot.
+const largeLoad = 200_000
+
 // loadLot is the node side of "load". It adds the file's vehicles to those already parked.
 func loadLot(c *call) (answer, error) {
 	encoded, isContent := strings.CutPrefix(c.Args[0], inlineFilePrefix)
@@ -127,6 +132,9 @@ func loadLot(c *call) (answer, error) {
 	r, err := c.node.Load(c.ctx, saved.Vehicles, saved.Spaces, saved.Gates)
 	if err != nil {
 		return answer{}, err
+	}
+	if r.Loaded > largeLoad {
+		debug.FreeOSMemory()
 	}
 	if r.Dropped > 0 {
 		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)

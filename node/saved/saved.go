@@ -136,7 +136,10 @@ func orderEntries(vehicles []*lot.Vehicle) (order []savedEntry, seed uint64) {
 		}
 	}
 	slices.SortFunc(order, func(a, b savedEntry) int {
-		return cmp.Or(cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.vehicle, b.vehicle))
+		if a.stamp != b.stamp {
+			return cmp.Compare(a.stamp, b.stamp)
+		}
+		return cmp.Compare(a.vehicle, b.vehicle)
 	})
 	return order, hash.Sum64()
 }

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -159,13 +158,23 @@ func (p *parser) parseVehicles() error {
 		if p.isRepeated(v.Plate) {
 			return fmt.Errorf("has a wrong value in line %d: %s is in the list twice", p.lineOfField("plate"), v.Plate)
 		}
-		if len(p.Vehicles) == cap(p.Vehicles) { // append grows a long slice by a quarter, which makes far more garbage
-			p.Vehicles = slices.Grow(p.Vehicles, len(p.Vehicles))
-		}
-		p.Vehicles = append(p.Vehicles, v)
+		p.add(v)
 	}
 	_, err := p.decoder.ReadToken()
 	return p.explain(err, "")
+}
+
+// add appends v. Left to itself, append would grow a long list by a quarter at a time, and allocate five times its final size.
+// A lot rarely has more vehicles than spaces, so add heads for that number in large steps.
+func (p *parser) add(v lot.Vehicle) {
+	if count := len(p.Vehicles); count == cap(p.Vehicles) {
+		room := 2 * count
+		if p.Spaces > count {
+			room = min(p.Spaces, 8*count)
+		}
+		p.Vehicles = append(make([]lot.Vehicle, 0, room), p.Vehicles...)
+	}
+	p.Vehicles = append(p.Vehicles, v)
 }
 
 // isRepeated reports whether an earlier vehicle has this plate. It needs no index while the plates are in order, as "save"
