@@ -101,7 +101,7 @@ var loadCommand = &Command{
 	Help:    "restore a saved lot",
 	Example: "load lot.json",
 	More: `"load" does not change vehicles that are in the lot already. The others come back with the gate, the node and ` +
-		`the time of each entry. With -c or -f, "load -" reads standard input.`,
+		"the time of each entry.",
 	group:         manageLot,
 	minArgs:       1,
 	maxArgs:       1,
