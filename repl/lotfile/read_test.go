@@ -228,11 +228,13 @@ func TestFaultAnywhereInLot(t *testing.T) {
 
 func TestLoadNamesOtherFiles(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"lot.json":     {"\r\n", `is empty; "load" reads only files that "save" has written`},
-		"cars.csv":     {"plate;gate\nABC 123;1\n", `is not a saved lot, which "save" writes; for a list of vehicles, write a "track_entry" command for each vehicle into a file, and type "source FILE"`},
-		"cars.json":    {`[{"plate":"ABC 123"}]`, `is not a saved lot, which "save" writes; for a list of vehicles`},
-		"cars.xlsx":    {"PK\x03\x04\x14\x00\x00\x00xl/workbook.xml", `is not a saved lot, which "save" writes; for a list of vehicles`},
-		"cars.xls":     {"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\x00\x00", `is not a saved lot, which "save" writes; for a list of vehicles`},
+		"lot.json":  {"\r\n", `is empty; "load" reads only files that "save" has written`},
+		"cars.csv":  {"plate;gate\nABC 123;1\n", `is not a saved lot, which "save" writes; for a list of vehicles, write a "track_entry" command for each vehicle into a file, and type "source FILE"`},
+		"cars.json": {`[{"plate":"ABC 123"}]`, `is not a saved lot, which "save" writes; for a list of vehicles`},
+		"cars.xlsx": {"PK\x03\x04\x14\x00\x00\x00xl/workbook.xml", `is not a saved lot, which "save" writes; for a list of vehicles`},
+		"cars.xls":  {"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\x00\x00", `is not a saved lot, which "save" writes; for a list of vehicles`},
+		"read.json": {`{"node":"larry","ledger":"crdt","spaces":{"total":9},"vehicles":[{"plate":"A","node":"larry","since":""}]}`,
+			`is not a saved lot, which "save" writes; for a list of vehicles`},
 		"north.json":   {`{"total_spaces":400,"cars":[]}`, `is not a saved lot, which "save" writes; for a list of vehicles`},
 		"south.json":   {`{"version":2,"spaces":400,"vehicles":["A"]}`, `is not a saved lot, which "save" writes; for a list of vehicles`},
 		"utf16be.json": {"\x00{\x00\"", "is not a saved lot: this is not text in UTF-8"},

@@ -49,11 +49,11 @@ func beginsLikeSavedLot(content []byte) bool {
 }
 
 // damagedHead matches the start of a saved lot even if an editor has mangled its quotes, spaces or "format" field.
-// Without that field, it requires a ledger and vehicles, a vehicle with "since", or the other fields in the order that "save"
+// Without that field, it requires a ledger and vehicles, a vehicle with a "node", or the other fields in the order that "save"
 // writes them. Anything looser would also match logs, configuration files and other car parks' data.
 var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|` +
 	`^\W*\{(?:[^}]*\bledger\W+(?:crdt|raft)\b[^}]*\bvehicles\W*\[|[^}]*\bvehicles\W*\[.*\bledger\W+(?:crdt|raft)\b)|` +
-	`\bvehicles\W*\[\W*\{[^}]*\bsince\b|\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
+	`^\W*\{[^{}]*\bvehicles\W*\[\W*\{[^}]*\bnode\b|\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
 
 // describeForeignFile says what is wrong with a file that isn't a saved lot at all, and what to do instead.
 func describeForeignFile(name string, content []byte) string {
