@@ -64,13 +64,8 @@ func sendSavedLot(c *call) (answer, error) {
 // savedLotSource returns a function that opens what "load" is to read: a file, a pipe or standard input.
 func (c *call) savedLotSource(name string) (open func() (io.ReadCloser, error), err error) {
 	s := c.shell
-	stdinIsTaken := lot.Refuse(lot.Usage, `"load %s" needs standard input, but the commands come from there; `+
-		`name a file, or run: parking attach %s -c 'load -' < FILE`, name, s.Name)
 	if name == streamName {
-		if s.Stdin == nil {
-			return nil, stdinIsTaken
-		}
-		return func() (io.ReadCloser, error) { return io.NopCloser(s.Stdin), nil }, nil
+		return s.stdinSource(name)
 	}
 	path, err := s.savedLotPath(name, c.lastArgQuoted())
 	if err != nil {
@@ -87,12 +82,20 @@ func (c *call) savedLotSource(name string) (open func() (io.ReadCloser, error), 
 		return nil, lot.Refuse(lot.Usage, `%q is a directory; name a file that "save" has written`, name)
 	case info.Size() > lotfile.MaxSize:
 		return nil, lotfile.TooLarge(name)
-	case s.Stdin == nil && IsStdin(path):
-		return nil, stdinIsTaken
+	case !info.Mode().IsRegular() && IsStdin(path): // opening a named pipe again would wait for another writer
+		return s.stdinSource(name)
 	case info.Mode()&fs.ModeNamedPipe != 0:
 		return func() (io.ReadCloser, error) { return openPipe(c.ctx, "the lot", name, path) }, nil
 	}
 	return func() (io.ReadCloser, error) { return OpenText("the lot", name, path, false) }, nil
+}
+
+func (s *Shell) stdinSource(name string) (open func() (io.ReadCloser, error), err error) {
+	if s.Stdin == nil {
+		return nil, lot.Refuse(lot.Usage, `"load %s" needs standard input, but the commands come from there; `+
+			`name a file, or run: parking attach %s -c 'load -' < FILE`, name, s.Name)
+	}
+	return func() (io.ReadCloser, error) { return io.NopCloser(s.Stdin), nil }, nil
 }
 
 var loadCommand = &Command{
