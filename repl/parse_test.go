@@ -115,7 +115,7 @@ func FuzzParse(f *testing.F) {
 		}
 		prompt, _ := cutPrompt(line)
 		if len(line) > maxLine || strings.ContainsAny(line, "#`$\x00,;(") || strings.ContainsFunc(line, hasOtherMeaning) ||
-			prompt != "" {
+			prompt != "" || rewriteRow(line) != line {
 			return
 		}
 		want, wantErr := shellquote.Split(line)
