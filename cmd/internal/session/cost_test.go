@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parking/node"
+	"parking/node/testkit"
 )
 
 func TestOddSessionsAreRefusedCheaply(t *testing.T) {
@@ -37,7 +38,7 @@ func TestOddSessionsAreRefusedCheaply(t *testing.T) {
 		if err == nil || len(err.Error()) > 400 {
 			t.Errorf("%s: got the error %.500v, want a short one", file, err)
 		}
-		if used := (after.TotalAlloc - before.TotalAlloc) >> 20; used > 100 {
+		if used := (after.TotalAlloc - before.TotalAlloc) >> 20; used > 100 && !testkit.Race { // the race detector defeats sync.Pool
 			t.Errorf("%s: parsing %d bytes allocated %d MB, want at most 100", file, len(text), used)
 		}
 	}
