@@ -4,6 +4,9 @@ const PLATES = ['B 52', 'ZEBRA 7', 'KITT', 'OUTATIME', 'ECTO 1', 'THX 1138', 'HA
 
 const LONG = 30; // letters; a longer command does not fit on a button
 
+/** Quotes a plate for the prompt, which has the same escapes as JSON for printable text. */
+const quote = plate => JSON.stringify(plate);
+
 /** Returns a plate that is in no lot. */
 function newPlate(nodes) {
   const used = new Set(nodes.flatMap(node => node.vehicles().map(vehicle => vehicle.plate)));
@@ -23,11 +26,12 @@ export function findActions(history, { selected, speaker, info, turn }) {
   const gates = own.length ? own : [...new Set(nodes.flatMap(n => n.now.gates))].sort((a, b) => a - b);
   const gate = gates[turn % gates.length] ?? 1, oldest = history.node(speaker).vehicles().sort((a, b) => a.at - b.at)[0];
   // Without the gates in the picture, a vehicle must not go to the node that happens to run one.
-  const [enter, exit] = history.hidden.has('gates') ? [plate => `track_entry "${plate}" 1`, plate => `track_exit "${plate}"`]
-    : [plate => `gate ${gate} enter "${plate}"`, plate => `gate ${gate} exit "${plate}"`];
+  const [enter, exit] = history.hidden.has('gates') ? [plate => `track_entry ${plate} 1`, plate => `track_exit ${plate}`]
+    : [plate => `gate ${gate} enter ${plate}`, plate => `gate ${gate} exit ${plate}`];
+  const arriving = quote(newPlate(nodes)), leaving = quote(oldest?.plate ?? 'B 52');
   return [
-    { label: 'Let a vehicle in', node: speaker, line: enter(newPlate(nodes)) },
-    { label: 'Let a vehicle out', node: speaker, line: exit(oldest?.plate ?? 'B 52'), isOff: !oldest },
+    { label: 'Let a vehicle in', node: speaker, line: enter(arriving), plate: arriving },
+    { label: 'Let a vehicle out', node: speaker, line: exit(leaving), plate: leaving, isOff: !oldest },
     ...info.faults ? findFaults(history, nodes, selected, speaker, info) : [],
     { label: 'Check the promises', node: speaker, line: 'verdict' },
   ];

@@ -50,13 +50,15 @@ export class Controls {
       make('b', '', button);
       makeVerbatim('code', '', button);
     }
-    actions.forEach(({ label, node, line, isOff }, i) => {
+    actions.forEach(({ label, node, line, plate, isOff }, i) => {
       const button = bar.children[i];
       setNameLabel(button.querySelector('b'), label, this.page.rows.names);
       setText(button.querySelector('code'), isolatePlates(line));
       button.setAttribute('aria-disabled', !!isOff); // a disabled button would lose the focus
-      button.onclick = () => {
-        if (isOff) return;
+      button.onclick = ({ detail }) => {
+        const isDoubleClick = detail > 1 && plate === this.sentPlate; // quick clicks may still send one vehicle after another
+        if (isOff || isDoubleClick) return;
+        this.sentPlate = plate;
         this.turn++;
         this.page.prompt.run(node, line);
       };

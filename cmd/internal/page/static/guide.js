@@ -172,6 +172,11 @@ export class Guide {
     }
     $('#help').onclick = () => this.open();
     $('#guide button').onclick = () => $('#guide').hidePopover();
+    addEventListener('keydown', event => { // the help covers the other controls
+      if (event.key !== 'Tab' || !$('#guide').matches(':popover-open')) return;
+      event.preventDefault();
+      $('#guide button').focus();
+    });
   }
 
   /** Adds a drawing to a list. Returns the element for the text beside it. */

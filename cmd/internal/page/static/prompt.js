@@ -3,6 +3,7 @@ import { $, isolatePlates, make, makeVerbatim, onSubmit, setText } from './dom.j
 
 const LETTER = 10.7; // units; the width of a letter in the prompt
 const FRAME = 27; // letters; the width of the spaces around an answer, of the word "error", and of the button that shows all
+const LINE_BREAK = /[\r\n]/;
 
 export class Prompt {
   constructor(page) {
@@ -13,6 +14,7 @@ export class Prompt {
     this.answered = null; // the latest command of this page with an answer, until the stream has an event about it
     this.input = $('#line');
     this.input.onkeydown = event => this.browse(event);
+    this.input.onpaste = event => this.paste(event);
     onSubmit($('#prompt'), () => {
       const line = this.input.value.trim();
       this.input.value = '';
@@ -21,14 +23,32 @@ export class Prompt {
     $('#answer button').onclick = () => $('#answer').hidePopover();
   }
 
-  async run(node, line, { isTyped = false } = {}) {
+  /** Runs several pasted lines in turn, which the field would join into one. Like a script, they stop at the first failure. */
+  async paste(event) {
+    const { value, selectionStart, selectionEnd } = this.input, pasted = event.clipboardData.getData('text/plain');
+    if (!LINE_BREAK.test(pasted.trim())) return;
+    event.preventDefault();
+    this.input.value = '';
+    const text = value.slice(0, selectionStart) + pasted + value.slice(selectionEnd);
+    const lines = text.split(LINE_BREAK).map(line => line.trim()).filter(line => line && !line.startsWith('#'));
+    const earlier = [];
+    while (lines.length && earlier.at(-1)?.ok !== false) {
+      earlier.push(await this.run(this.page.controls.speaker, lines.shift(), { isTyped: true, earlier: [...earlier] }));
+    }
+    if (!lines.length) return;
+    const { node, line, answer } = earlier.at(-1);
+    this.open({ node, line, answer: `error: ${answer.trim()}\n\nThese lines were not run:\n${lines.join('\n')}`, isProse: true });
+  }
+
+  /** Returns the command with its reply, or nothing if the session has played it. earlier has the commands pasted before it. */
+  async run(node, line, { isTyped = false, earlier = [] } = {}) {
     if (this.lines.at(-1) !== line) this.lines.push(line);
     this.browsed = this.lines.length;
     $('#answer').hidePopover();
     this.page.goLive();
     this.page.follow(null);
     if (isTyped && this.page.show.awaits(node, line)) return this.page.show.play(''); // or the session would repeat the command
-    const own = this.own = { node, line, isPending: true, heard: [] }; // heard: the events that come before the reply
+    const own = this.own = { node, line, earlier, isPending: true, heard: [] }; // heard: the events that come before the reply
     const reply = await this.page.stream.command(node, line);
     Object.assign(own, reply, { isPending: false }); // the reply names the node that has run the line, which a prefix may choose
     if (reply.node && !reply.line) { // "gary>" alone moves the prompt, as in a terminal
@@ -38,6 +58,7 @@ export class Prompt {
     if (!own.heard.some(event => isAbout(own, event))) this.answered = own;
     this.page.isDirty = true;
     if (isTyped && reply.ok && own.line !== 'verdict' && countLines(reply.answer) > 1) this.open(own);
+    return own;
   }
 
   /** Takes a command event. The event has only the beginning of a long answer, but this page knows its own answers. */
@@ -47,7 +68,8 @@ export class Prompt {
       event.answer = this.answered.answer;
       this.answered = null;
     } else this.own?.heard.push(event);
-    if (this.own && !this.own.isPending) this.own = null;
+    const isLate = this.own?.earlier.some(command => isAbout(command, event)); // the stream lags behind the replies
+    if (this.own && !this.own.isPending && !isLate) this.own = null;
   }
 
   /** The last command that began before the moment that the page shows. */
@@ -83,11 +105,11 @@ export class Prompt {
   }
 
   /** Opens a panel with the whole answer. */
-  open({ node, line, answer, title = `${node}> ${line}` }) {
+  open({ node, line, answer, title = `${node}> ${line}`, isProse = countLines(answer) === 1 }) {
     $('#answer b').translate = !line;
     setText($('#answer b'), isolatePlates(title));
     setText($('#answer pre'), isolatePlates(answer.replace(/\s+$/, '')));
-    $('#answer pre').classList.toggle('sentence', countLines(answer) === 1);
+    $('#answer pre').classList.toggle('sentence', isProse);
     $('#answer').showPopover();
   }
 
