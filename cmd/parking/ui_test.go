@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/cookiejar"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -37,12 +36,8 @@ func (h *testHost) visit(name string) *visitor {
 
 func openPage(t *testing.T, address string) *visitor {
 	t.Helper()
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	base, key, _ := strings.Cut(address, "?key=")
-	v := &visitor{t: t, http: &http.Client{Jar: jar}, base: base, key: key}
+	v := &visitor{t: t, http: testkit.BearerClient(key), base: base, key: key}
 	v.get("?key=" + key)
 	return v
 }
@@ -186,13 +181,16 @@ func TestBrowserGetsTicket(t *testing.T) {
 			}
 			printed, opened := h.runAtDesktop(args...)
 			base, key, _ := strings.Cut(printed, "?key=")
-			query, isAddress := strings.CutPrefix(opened, base)
-			if !isAddress || strings.Contains(opened, key) {
+			if !strings.HasPrefix(opened, base) || strings.Contains(opened, key) {
 				t.Fatalf("parking prints %s, and the browser gets %s", printed, opened)
 			}
-			jar, _ := cookiejar.New(nil)
-			browser := &visitor{t: t, http: &http.Client{Jar: jar}, base: base}
-			browser.get(query)
+			first, err := http.Get(opened)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer first.Body.Close()
+			pass := strings.TrimPrefix(first.Request.URL.Fragment, "key=")
+			browser := &visitor{t: t, http: testkit.BearerClient(pass), base: base}
 			browser.get("/info")
 			again, err := http.Get(opened)
 			if err != nil {
@@ -220,8 +218,8 @@ func TestNodeLeavesWithOpenPages(t *testing.T) {
 	ended.Wait()
 }
 
-// When the node serving an open page dies or leaves, another must take over, with the same address and key. The
-// original node must get the page back when it restarts.
+// When the node serving an open page dies or leaves, another must take over, with the same address and key, even if
+// the others had already lost contact with it. The original node must get the page back when it restarts.
 func TestPageOutlivesItsNode(t *testing.T) {
 	h := newHost(t)
 	nodes := make(map[string]*service)
@@ -261,6 +259,11 @@ func TestPageOutlivesItsNode(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
 		show()
 		former := info.Node
+		if former == "larry" {
+			for _, other := range []string{"gary", "harry"} {
+				h.run("attach", other, "-c", "isolate larry", "-c", "await members 2")
+			}
+		}
 		h.signal(former, signal)
 		for late := time.Now().Add(testkit.Patience); info.Node == "" || info.Node == former; read() {
 			if time.Now().After(late) {

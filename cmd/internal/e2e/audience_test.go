@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/cookiejar"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,13 +15,14 @@ import (
 	"time"
 
 	"parking/node/lab/watch"
+	"parking/node/testkit"
 )
 
 // A pageDemo is a demo run with --ui, plus an HTTP client that stands in for the browser.
 type pageDemo struct {
 	*demoProcess
 	address string
-	browser http.Client
+	browser *http.Client
 	notes   *bufio.Scanner   // reads stderr
 	events  <-chan pageEvent // nil until the page is open
 }
@@ -54,9 +54,8 @@ func (d *pageDemo) start(t *testing.T) {
 	d.run(t)
 	out.Close()
 	d.address = strings.TrimPrefix(d.awaitNote(t, "live page "), "live page ")
-	if d.browser.Jar, err = cookiejar.New(nil); err != nil {
-		t.Fatal(err)
-	}
+	_, key, _ := strings.Cut(d.address, "?key=")
+	d.browser = testkit.BearerClient(key)
 }
 
 // awaitNote returns the next line of stderr that has the given prefix.

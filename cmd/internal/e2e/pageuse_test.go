@@ -147,8 +147,8 @@ func (c *pageTest) testWidths() {
 	}
 }
 
-// testReload checks that the pages survive a reload. Logging in redirects to a URL without the access key, so a browser
-// cookie must authorize the reload.
+// testReload checks that the pages survive a reload. Logging in redirects to a URL without the access key, so the
+// page must have stored it.
 func (c *pageTest) testReload() {
 	for _, p := range c.tabs {
 		p.do(chromedp.Reload())

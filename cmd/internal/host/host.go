@@ -237,7 +237,7 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 	if h.page != nil {
 		group.Go(func() error { return h.pages.serve(life, h.page, false) })
 		group.Go(func() error {
-			h.takeOverPages(life)
+			h.pages.takeOver(life)
 			return nil
 		})
 	}
@@ -245,18 +245,6 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 		group.Go(func() error { return h.Web.Serve(probing) })
 	}
 	return life, func() error { return errors.Join(group.Wait(), h.release()) }
-}
-
-// takeOverPages looks for orphaned live pages whenever a member fails or leaves, until ctx is done.
-func (h *Node) takeOverPages(ctx context.Context) {
-	var ended wait.Signal
-	detach := h.Events().Member.Attach(func(e event.MemberChanged) {
-		if e.Transition == event.Lost || e.Transition == event.Left {
-			ended.Send()
-		}
-	})
-	defer detach()
-	h.pages.takeOver(ctx, &ended)
 }
 
 // waitsFor says why the node can't run commands yet, or returns "" if it can.

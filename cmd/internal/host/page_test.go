@@ -4,14 +4,13 @@ import (
 	"context"
 	"io"
 	"net"
-	"net/http"
-	"net/http/cookiejar"
 	"net/netip"
 	"strings"
 	"testing"
 
 	"parking/cmd/internal/page"
 	"parking/lot"
+	"parking/node/testkit"
 	"parking/repl"
 )
 
@@ -43,17 +42,8 @@ func TestPageAnswersWhenItEnds(t *testing.T) {
 		<-cluster.started
 		cancel()
 	}()
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	browser := &http.Client{Jar: jar}
-	entered, err := browser.Get(address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer entered.Body.Close()
-	base, _, _ := strings.Cut(address, "?")
+	base, key, _ := strings.Cut(address, "?key=")
+	browser := testkit.BearerClient(key)
 	r, err := browser.Post(base+"/command", "application/json", strings.NewReader(`{"node":"larry","line":"await members 9"}`))
 	if err != nil {
 		t.Fatal(err)

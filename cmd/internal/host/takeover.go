@@ -17,17 +17,19 @@ import (
 	"syscall"
 	"time"
 
+	"parking/cmd/internal/page"
 	"parking/node/wait"
 	"parking/repl/rundir"
 )
 
 const (
-	// recordInterval is how often a node refreshes the record of an open page.
-	recordInterval = 200 * time.Millisecond
-	// takeoverPeriod is how long a node keeps trying to bind a port that another node is about to close.
-	takeoverPeriod = 3 * time.Second
-	// takeoverInterval is the delay between those attempts.
-	takeoverInterval = 50 * time.Millisecond
+	// recordInterval is how often a node touches the record of an open page, and looks for other records that have gone
+	// quiet. A takeover then beats the browser's first reconnect, which comes after 250 ms.
+	recordInterval = 100 * time.Millisecond
+	// quietAfter is how long a record must go untouched before other nodes check on its node.
+	quietAfter = recordInterval * 3 / 2
+	// reclaimPeriod is how long a starting node keeps trying to bind a port that a stand-in is about to close.
+	reclaimPeriod = 3 * time.Second
 )
 
 // A pageRecord lets a live page fail over. It is stored in the runtime directory while a browser has the page open. If the
@@ -39,7 +41,10 @@ type pageRecord struct {
 	Key       string         `json:"key"`
 	Tickets   []string       `json:"tickets,omitempty"` // tickets that browsers have redeemed
 	IsStandIn bool           `json:"standIn"`           // the serving node took the page over from another
+	touched   time.Time      // the file's modification time
 }
+
+func (r pageRecord) age() time.Duration { return time.Since(r.touched).Abs() } // the clock may have been set back
 
 // A record's file name is the page's IP:PORT followed by recordSuffix.
 const recordSuffix = ".page"
@@ -57,12 +62,26 @@ func (k *pageKeeper) path(port netip.AddrPort) string {
 	return filepath.Join(k.dir, port.String()+recordSuffix)
 }
 
-// records returns this cluster's page records by address. It also deletes stale records of any cluster. A record is stale
-// if none of its cluster's running nodes had started when it was last touched.
-func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
+// scan returns the page records of all clusters.
+func (k *pageKeeper) scan() (all []pageRecord) {
 	files, _ := os.ReadDir(k.dir) // best effort
-	files = slices.DeleteFunc(files, func(f os.DirEntry) bool { return !strings.HasSuffix(f.Name(), recordSuffix) })
-	if len(files) == 0 {
+	for _, f := range files {
+		if !strings.HasSuffix(f.Name(), recordSuffix) {
+			continue
+		}
+		path := filepath.Join(k.dir, f.Name())
+		if r, err := readRecord(path); err == nil && k.path(r.Port) == path {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// records returns this cluster's page records by address. It also deletes stale records of any cluster. A record is stale
+// once its node has exited, if it has expired or no node that was running when it was last touched has survived.
+func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
+	all := k.scan()
+	if len(all) == 0 {
 		return nil
 	}
 	nodes, err := rundir.List(k.dir)
@@ -70,39 +89,39 @@ func (k *pageKeeper) records() map[netip.AddrPort]pageRecord {
 		return nil
 	}
 	found := make(map[netip.AddrPort]pageRecord)
-	own := k.id()
-	for _, f := range files {
-		path := filepath.Join(k.dir, f.Name())
-		r, touched, err := readRecord(path)
-		isSurvivor := func(n rundir.LiveNode) bool { return isSameCluster(n.ID, r.ID) && n.Started.Before(touched) }
-		switch {
-		case err != nil || k.path(r.Port) != path: // not one of our files
-		case !slices.ContainsFunc(nodes, isSurvivor):
-			_ = os.Remove(path)
-		case isSameCluster(own, r.ID):
+	for _, r := range all {
+		isSurvivor := func(n rundir.LiveNode) bool { return isSameCluster(n.ID, r.ID) && n.Started.Before(r.touched) }
+		isOwner := func(n rundir.LiveNode) bool { return isSurvivor(n) && n.Name == r.Name }
+		if slices.ContainsFunc(nodes, isOwner) {
+			_ = os.Chtimes(k.path(r.Port), time.Time{}, time.Now()) // a paused node can't keep its record from expiring
+		} else if r.age() > page.IdleTimeout || !slices.ContainsFunc(nodes, isSurvivor) {
+			_ = os.Remove(k.path(r.Port))
+			continue
+		}
+		if isSameCluster(k.id(), r.ID) {
 			found[r.Port] = r
 		}
 	}
 	return found
 }
 
-// readRecord returns a record and its modification time. It rejects other users' files, because anyone who knows the key
-// can control the cluster.
-func readRecord(path string) (r pageRecord, touched time.Time, err error) {
+// readRecord rejects other users' files, because anyone who knows the key can control the cluster.
+func readRecord(path string) (r pageRecord, err error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return r, touched, err
+		return r, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return r, touched, err
+		return r, err
 	}
 	if int(info.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
-		return r, touched, os.ErrPermission
+		return r, os.ErrPermission
 	}
+	r.touched = info.ModTime()
 	err = json.NewDecoder(io.LimitReader(f, 4096)).Decode(&r)
-	return r, info.ModTime(), err
+	return r, err
 }
 
 // listen is like [ListenUI], but reclaims the port from a stand-in unless isDefault is set. If browsers still have an
@@ -112,12 +131,12 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 	// Include a record left by this node's previous process: a stand-in may hold the port without having rewritten it yet.
 	standIns := slices.DeleteFunc(overlapping(records, at), func(r pageRecord) bool { return !r.IsStandIn && r.ID != k.id() })
 	l, err = ListenUI(at, isDefault)
-	deadline := time.Now().Add(takeoverPeriod)
+	deadline := time.Now().Add(reclaimPeriod)
 	for errors.Is(err, errInUse) && len(standIns) > 0 && time.Now().Before(deadline) {
 		for _, r := range standIns {
 			_ = os.Remove(k.path(r.Port)) // tells the stand-in to close the port
 		}
-		if !wait.For(ctx, takeoverInterval) {
+		if !wait.For(ctx, recordInterval) {
 			break
 		}
 		l, err = ListenUI(at, isDefault)
@@ -147,35 +166,31 @@ func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (foun
 	return found
 }
 
-// takeOver runs until ctx is done. Each time the signal says that a member has failed or left, it tries to become the
-// stand-in for every recorded page. Whichever node binds the port first wins.
-func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
+// takeOver makes this node the stand-in for any page whose node exits, until ctx is done. Whichever node binds the port
+// first wins. It polls rather than waiting for a member to fail, because a node that is cut off or paused fails long
+// before its process exits.
+func (k *pageKeeper) takeOver(ctx context.Context) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	next := ended.Next()
-	for wait.Until(ctx, next) {
-		next = ended.Next()
-		records := k.records()
-		// Keep trying, because a node may still hold its port when its peers see it leave.
-		deadline := time.Now().Add(takeoverPeriod)
-		for len(records) > 0 && time.Now().Before(deadline) && ctx.Err() == nil {
-			for port, r := range records {
-				l, err := listenTCP(port)
-				if err != nil {
-					continue // the owner is still running, or another node won
-				}
-				delete(records, port)
-				if _, err := os.Stat(k.path(port)); err != nil { // a new node has reclaimed the port
-					_ = l.Close()
-					continue
-				}
-				k.log.Info("this node serves the live page of a node that has ended", "ui", port)
-				p := k.newServer(l, r.Key)
-				p.InheritTickets(r.Tickets)
-				p.MarkUsed() // give the browsers time to reconnect
-				serving.Go(func() { _ = k.serve(ctx, p, true) })
+	isQuiet := func(r pageRecord) bool { return r.age() > quietAfter }
+	for wait.For(ctx, recordInterval) {
+		if !slices.ContainsFunc(k.scan(), isQuiet) {
+			continue // unlike records, scan doesn't lock the directory
+		}
+		for port, r := range k.records() {
+			l, err := listenTCP(port)
+			if err != nil {
+				continue // the owner is still running, or another node won
 			}
-			wait.For(ctx, takeoverInterval)
+			if _, err := os.Stat(k.path(port)); err != nil { // a new node has reclaimed the port
+				_ = l.Close()
+				continue
+			}
+			k.log.Info("this node serves the live page of a node that has ended", "ui", port)
+			p := k.newServer(l, r.Key)
+			p.InheritTickets(r.Tickets)
+			p.MarkUsed() // give the browsers time to reconnect
+			serving.Go(func() { _ = k.serve(ctx, p, true) })
 		}
 	}
 }

@@ -3,17 +3,17 @@ package host
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/cookiejar"
 	"net/netip"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"parking/cmd/internal/page"
@@ -99,8 +99,7 @@ func (t keeperTest) get(port netip.AddrPort, path string) (*http.Response, error
 	if err != nil {
 		return nil, err
 	}
-	r.AddCookie(&http.Cookie{Name: fmt.Sprint("parking-", port.Port()), Value: "KEY"})
-	return http.DefaultClient.Do(r)
+	return testkit.BearerClient("KEY").Do(r)
 }
 
 // serverAt returns the name of the node serving the page at port, or "" if there is none or it rejects the key.
@@ -133,24 +132,22 @@ func TestPageMovesOn(t *testing.T) {
 	if info, err := os.Stat(larry.path(port)); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("other users can read the key: %v %v", info.Mode(), err)
 	}
-	var ended wait.Signal
 	stops := make(map[string]func())
 	for _, name := range []string{"gary", "harry"} {
 		// Start these nodes before larry exits. A page record counts as stale unless some running node started before
 		// its last update.
 		other, end := k.start(name, "parking")
-		stopOther := k.run(func(ctx context.Context) { other.takeOver(ctx, &ended) })
+		stopOther := k.run(other.takeOver)
 		stops[name] = func() { stopOther(); end() }
 	}
 	begin := time.Now()
 	testkit.Await(k, "a browser shows the page while the others run", func() bool {
-		_, touched, err := readRecord(larry.path(port))
-		return err == nil && touched.After(begin)
+		r, err := readRecord(larry.path(port))
+		return err == nil && r.touched.After(begin)
 	})
 	stop()
 	endLarry()
 	for len(stops) > 0 {
-		ended.Send()
 		var server string
 		testkit.Await(k, "another node serves the page", func() bool { server = k.serverAt(port); return stops[server] != nil })
 		if len(stops) == 1 {
@@ -182,27 +179,62 @@ func TestTicketsMoveWithPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	jar, _ := cookiejar.New(nil)
+	login, err := http.Get(ticket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer login.Body.Close()
+	browser := testkit.BearerClient(strings.TrimPrefix(login.Request.URL.Fragment, "key="))
 	status := func(address string) int {
-		answer, err := (&http.Client{Jar: jar}).Get(address)
+		answer, err := browser.Get(address)
 		if err != nil {
 			return 0
 		}
 		defer answer.Body.Close()
 		return answer.StatusCode
 	}
-	status(ticket)
-	testkit.Await(k, "the record has the ticket", func() bool { r, _, _ := readRecord(larry.path(port)); return len(r.Tickets) == 1 })
+	testkit.Await(k, "the record has the ticket", func() bool { r, _ := readRecord(larry.path(port)); return len(r.Tickets) == 1 })
 	testkit.Await(k, "the record is younger than gary", func() bool { return os.Chtimes(larry.path(port), time.Now(), time.Now()) == nil })
 	stop()
 	endLarry()
-	var ended wait.Signal
-	k.run(func(ctx context.Context) { gary.takeOver(ctx, &ended) })
-	testkit.Await(k, "gary serves the page", func() bool { ended.Send(); return k.serverAt(port) == "gary" })
+	k.run(gary.takeOver)
+	testkit.Await(k, "gary serves the page", func() bool { return k.serverAt(port) == "gary" })
 	info := "http://" + port.String() + "/ui/info"
 	if got := []int{status(info), status(ticket), status(info)}; !slices.Equal(got, []int{200, 410, 403}) {
 		t.Errorf("the pass, the ticket and the pass again get %v", got)
 	}
+}
+
+// A record that nobody has taken over must expire, so that its key never works again. A paused node doesn't touch its
+// record either, but its page must survive for a later takeover.
+func TestRecordExpiresOnlyAfterItsNodeExits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeeperTest(t)
+		gary, _ := k.start("gary", "parking")
+		larry, endLarry := k.start("larry", "parking")
+		port := netip.MustParseAddrPort("127.0.0.1:4000")
+		content, _ := json.Marshal(pageRecord{ID: larry.id(), Port: port, Key: "KEY"})
+		time.Sleep(time.Second)
+		if err := errors.Join(os.WriteFile(larry.path(port), content, 0o600), os.Chtimes(larry.path(port), time.Now(), time.Now())); err != nil {
+			t.Fatal(err)
+		}
+
+		time.Sleep(2 * page.IdleTimeout)
+		if got := gary.records()[port].Key; got != "KEY" {
+			t.Fatalf("after a long pause of larry, gary found the key %q, want KEY", got)
+		}
+
+		endLarry()
+		time.Sleep(page.IdleTimeout)
+		if got := gary.records()[port].Key; got != "KEY" {
+			t.Fatalf("%v after larry exited, gary found the key %q, want KEY", page.IdleTimeout, got)
+		}
+
+		time.Sleep(time.Second)
+		if got := gary.records(); len(got) > 0 || exists(larry.path(port)) {
+			t.Errorf("a second later, gary found %v (file exists: %v), want no record and no file", got, exists(larry.path(port)))
+		}
+	})
 }
 
 // standIn serves a page on ip as if k had taken it over. It returns once the page's record is visible to other nodes.

@@ -7,23 +7,20 @@ import (
 	"testing"
 )
 
-func TestEveryPathNeedsTheKey(t *testing.T) {
+func TestAPINeedsTheKey(t *testing.T) {
 	p := newTestPage(t, nil)
 	p.fake.exec = nil // panic if a command gets through
-	for _, path := range []string{"/ui", "/ui/", "/ui/page.js", "/ui/info", "/ui/events", "/ui/story.park", "/ui/nothing", "/metrics", "/ui?key=", "/ui?key=guess"} {
-		if r := p.request("GET", path, "", "Cookie", ""); r.status != http.StatusUnauthorized || !strings.Contains(r.body, "parking ui") {
-			t.Errorf("GET %s without the key: %d %s", path, r.status, r.body)
+	for _, route := range []string{
+		"GET /ui/info", "GET /ui/events", "GET /ui/story.park", "POST /ui/command", "POST /ui/next", "POST " + ticketPath,
+		"GET /ui?key=", "GET /ui?key=guess", "GET /ui/info?key=" + p.key,
+	} {
+		method, path, _ := strings.Cut(route, " ")
+		for _, header := range []string{"", "Bearer", "Bearer " + p.key[1:], "Basic " + p.key, p.key} {
+			r := p.request(method, path, `{"node":"larry","line":"heal"}`, "Authorization", header, "Cookie", "parking-"+port(t, p)+"="+p.key)
+			if r.status != http.StatusUnauthorized || !strings.Contains(r.body, "parking ui") {
+				t.Errorf(`%s with Authorization %q: got %d %q, want 401 and a pointer to "parking ui"`, route, header, r.status, r.body)
+			}
 		}
-	}
-	if r := p.request("POST", "/ui/command", `{"node":"larry","line":"heal"}`, "Cookie", ""); r.status != http.StatusUnauthorized {
-		t.Errorf("a command without the key: %d", r.status)
-	}
-	wrong := (&http.Cookie{Name: "parking-" + port(t, p), Value: p.key[1:] + "A"}).String()
-	if r := p.request("GET", "/ui/info", "", "Cookie", wrong); r.status != http.StatusUnauthorized {
-		t.Errorf("a wrong key: %d", r.status)
-	}
-	if r := p.request("GET", "/ui/", ""); r.status != http.StatusOK || !strings.Contains(r.body, "<script") {
-		t.Errorf("the page with the key: %d %s", r.status, r.body)
 	}
 }
 
@@ -36,38 +33,31 @@ func port(t *testing.T, p *testPage) string {
 	return u.Port()
 }
 
-// Opening the login URL must store its key in a browser cookie and redirect to a URL without the key, even if the link
-// was on another site.
-func TestAddressBecomesCookie(t *testing.T) {
+// The login URL must hand its key to the page without setting a cookie, which the browser would send to every port of the
+// host. That must work from a link on another site, such as another node's page.
+func TestAddressLeadsToPage(t *testing.T) {
 	p := newTestPage(t, nil)
-	path := strings.TrimPrefix(p.Address(), p.http.URL)
-	r := p.request("GET", path, "", "Cookie", "", "Sec-Fetch-Site", "cross-site")
-	if r.status != http.StatusOK || !strings.Contains(r.body, `content="0; url=/ui/"`) || strings.Contains(r.body, p.key) {
-		t.Errorf("%s answers %d %s", path, r.status, r.body)
+	follow := func(path string) response {
+		return p.request("GET", path, "", "Authorization", "", "Sec-Fetch-Site", "cross-site")
 	}
-	set := r.header.Get("Set-Cookie")
-	if set != "parking-"+port(t, p)+"="+p.key+"; Path=/ui; HttpOnly; SameSite=Strict" {
-		t.Errorf("the cookie is %s", set)
+
+	for path, want := range map[string]string{strings.TrimPrefix(p.Address(), p.http.URL): "/ui/#key=" + p.key, "/ui": "/ui/", "/": "/ui/"} {
+		h := follow(path).header
+		if got := h.Get("Location"); got != want {
+			t.Errorf("GET %s: got a redirect to %q, want %q", path, got, want)
+		}
+		if got := h.Get("Set-Cookie"); got != "" {
+			t.Errorf("GET %s: got the cookie %q, want none", path, got)
+		}
 	}
-	cookie, _, _ := strings.Cut(set, ";")
-	if r := p.request("GET", "/ui/info", "", "Cookie", cookie); r.status != http.StatusOK {
-		t.Errorf("with the cookie: %d", r.status)
+	for _, path := range []string{"/ui/", "/ui/main.js"} {
+		if r := follow(path); r.status != http.StatusOK || strings.Contains(r.body, p.key) {
+			t.Errorf("GET %s without the key: got %d %q, want 200 and a body without the key", path, r.status, r.body)
+		}
 	}
 }
 
-// Browser cookies aren't scoped by port, so nodes on one host need different cookie names.
-func TestNodesOfOneHostHaveDifferentCookies(t *testing.T) {
-	larry, gary := newTestPage(t, nil), newTestPage(t, nil)
-	cookieOf := func(p *testPage) (name string) {
-		name, _, _ = strings.Cut(p.request("GET", "/ui?key="+p.key, "").header.Get("Set-Cookie"), "=")
-		return name
-	}
-	if cookieOf(larry) == cookieOf(gary) {
-		t.Errorf("both have the cookie %s, so the browser forgets one key", cookieOf(larry))
-	}
-}
-
-// Other sites must not be able to use the browser's cookie, whether through CSRF or DNS rebinding.
+// Other sites must not reach the API, whether directly or through DNS rebinding.
 func TestOtherSitesAreRefused(t *testing.T) {
 	p := newTestPage(t, nil)
 	own := strings.TrimPrefix(p.http.URL, "http://")
@@ -79,7 +69,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 		{"the page itself", "POST", "/ui/command", []string{"Origin", p.http.URL, "Sec-Fetch-Site", "same-origin"}, 200},
 		{"a typed address", "GET", "/ui/", []string{"Sec-Fetch-Site", "none"}, 200},
 		{"localhost", "GET", "/ui/info", []string{"Host", "localhost:" + port(t, p)}, 200},
-		{"a port that ssh forwards", "GET", "/ui/info", []string{"Host", "127.0.0.1:5000", "Cookie", "parking-5000=" + p.key}, 200},
+		{"a port that ssh forwards", "GET", "/ui/info", []string{"Host", "127.0.0.1:5000"}, 200},
 		{"a name that leads to this host", "GET", "/ui/", []string{"Host", "evil.example:" + port(t, p)}, 421},
 		{"such a name with the key", "GET", "/ui?key=" + p.key, []string{"Host", "evil.example"}, 421},
 		{"such a name with a command", "POST", "/ui/command", []string{"Host", "localhost.evil.example"}, 421},
@@ -88,7 +78,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 		{"TLS at this address", "POST", "/ui/command", []string{"Origin", "https://" + own}, 403},
 		{"a page without an origin", "POST", "/ui/command", []string{"Origin", "null"}, 403},
 		{"a form on another site", "POST", "/ui/command", []string{"Sec-Fetch-Site", "cross-site", "Content-Type", "text/plain"}, 403},
-		{"a script element on another site", "GET", "/ui/page.js", []string{"Sec-Fetch-Site", "cross-site"}, 403},
+		{"a script element on another site", "GET", "/ui/info", []string{"Sec-Fetch-Site", "cross-site"}, 403},
 		{"another port, which is the same site", "GET", "/ui/events", []string{"Sec-Fetch-Site", "same-site"}, 403},
 	} {
 		if r := p.request(c.method, c.path, `{"node":"larry","line":"heal"}`, c.headers...); r.status != c.want {

@@ -18,16 +18,16 @@ const (
 	writeTimeout = 10 * time.Second
 	// heartbeatInterval is how often an idle stream sends a heartbeat, which lets the page detect a dead connection.
 	heartbeatInterval = time.Second
-	// idleTimeout is how long the page counts as in use after the last browser disconnects. Browsers throttle timers in
+	// IdleTimeout is how long the page counts as in use after the last browser disconnects. Browsers throttle timers in
 	// background tabs, so a reconnect can take up to a minute.
-	idleTimeout = 2 * time.Minute
+	IdleTimeout = 2 * time.Minute
 )
 
 // pageField matches a node's login URL in a snapshot, and captures everything before the query that holds the key.
 var pageField = regexp.MustCompile(`("page":"[^"?]*)\?[^"]*"`)
 
-// writeHeartbeat sends the server's time. It uses a named event because an SSE comment would be invisible to
-// JavaScript. Clients that don't know the name ignore it.
+// writeHeartbeat sends the server's time. It uses a named event because SSE clients drop comments. Those that don't know
+// the name ignore it.
 func writeHeartbeat(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "event: heartbeat\ndata: {\"kind\":\"heartbeat\",\"at\":%d}\n\n", time.Now().UnixMilli())
 	return err
@@ -52,8 +52,8 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%d pages are already open; close one", maxStreams), http.StatusServiceUnavailable)
 		return
 	}
-	// The browser's automatic reconnect sends the last ID in a header, while the page's own uses the query. With neither,
-	// the stream starts with a snapshot.
+	// A standard SSE client sends the last ID in a header, while the page uses the query. With neither, the stream starts
+	// with a snapshot.
 	lastID := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("after"))
 	after, _ := strconv.ParseUint(lastID, 10, 64)
 	hub := s.Cluster().Hub()

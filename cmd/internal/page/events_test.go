@@ -162,7 +162,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 	}
 	defer conn.Close()
 	_ = conn.(*net.TCPConn).SetReadBuffer(1 << 16)
-	fmt.Fprintf(conn, "GET /ui/events HTTP/1.1\r\nHost: 127.0.0.1:1\r\nCookie: parking-1=%s\r\n\r\n", p.key)
+	fmt.Fprintf(conn, "GET /ui/events HTTP/1.1\r\nHost: 127.0.0.1:1\r\nAuthorization: Bearer %s\r\n\r\n", p.key)
 	await(t, bufio.NewScanner(conn), "snapshot")
 	// Send enough to fill the socket buffers.
 	p.fake.events <- slices.Repeat(typed(strings.Repeat("x", 20_000)), 700)

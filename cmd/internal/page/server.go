@@ -104,7 +104,7 @@ func (s *Server) Opened() <-chan struct{} { return s.opened.Next() }
 
 // IsUsed reports whether a browser is connected, or was recently enough that it may still reconnect.
 func (s *Server) IsUsed() bool {
-	return len(s.streams) > 0 || time.Since(time.Unix(0, s.lastUsed.Load())) < idleTimeout
+	return len(s.streams) > 0 || time.Since(time.Unix(0, s.lastUsed.Load())) < IdleTimeout
 }
 
 // MarkUsed restarts the idle timeout of [Server.IsUsed], as if a browser had just disconnected.
@@ -130,17 +130,23 @@ func (s *Server) Address() string {
 	return "http://" + s.address.String() + loginPath + "?key=" + s.key
 }
 
-// Handler returns the handler for the page's assets and API, all of which require authentication.
+// Handler returns the handler for the page's assets, which are public, and for its API, which requires authentication.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
+	mux.Handle("GET /{$}", http.RedirectHandler("/ui/", http.StatusSeeOther))
+	mux.HandleFunc(loginPath, s.logIn)
 	mux.Handle("GET /ui/", http.StripPrefix("/ui", http.FileServerFS(Files())))
-	mux.HandleFunc("GET /ui/info", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, s.Info()) })
-	mux.HandleFunc("GET /ui/events", s.streamEvents)
-	mux.HandleFunc("POST /ui/command", s.serveCommand)
-	mux.HandleFunc("POST /ui/next", s.serveNext)
-	mux.HandleFunc("POST "+ticketPath, s.serveTicket)
-	mux.HandleFunc("GET /ui/story.park", s.serveStory)
-	return s.requireAuth(mux)
+	mux.Handle("GET /ui/info", s.requireAuth(s.serveInfo))
+	mux.Handle("GET /ui/events", s.requireAuth(s.streamEvents))
+	mux.Handle("POST /ui/command", s.requireAuth(s.serveCommand))
+	mux.Handle("POST /ui/next", s.requireAuth(s.serveNext))
+	mux.Handle("POST "+ticketPath, s.requireAuth(s.serveTicket))
+	mux.Handle("GET /ui/story.park", s.requireAuth(s.serveStory))
+	return protect(mux)
+}
+
+func (s *Server) serveInfo(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, s.Info())
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {

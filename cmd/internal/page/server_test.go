@@ -98,7 +98,7 @@ type response struct {
 }
 
 // request sends an authenticated request. headers alternates names and values; "Host" overrides the host, and an empty
-// "Cookie" omits the key.
+// "Authorization" omits the key.
 func (p *testPage) request(method, path, body string, headers ...string) response {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
@@ -132,7 +132,7 @@ func (p *testPage) send(ctx context.Context, method, path, body string, headers 
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	r.Header.Set("Cookie", cookieName(r)+"="+p.key)
+	r.Header.Set("Authorization", "Bearer "+p.key)
 	for i := 0; i < len(headers); i += 2 {
 		if r.Header.Set(headers[i], headers[i+1]); headers[i] == "Host" {
 			r.Host = headers[i+1]

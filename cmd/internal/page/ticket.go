@@ -28,7 +28,7 @@ const (
 // A ticket is a one-time login token. It stands in for the key on a browser's command line, which every user of the
 // machine can read.
 //
-// The first local client to redeem a ticket gets a pass, a revocable session cookie. If the ticket is presented again,
+// The first local client to redeem a ticket gets a pass, a revocable substitute for the key. If the ticket is presented again,
 // either client could be a thief, so the pass is revoked. For that to work, a pass must never give access to a key or
 // another ticket.
 type ticket struct {
@@ -112,7 +112,7 @@ func (s *Server) hasRevokedPass(r *http.Request) bool {
 }
 
 func (s *Server) hasPassFor(r *http.Request, tickets []string) bool {
-	return slices.ContainsFunc(tickets, func(ticket string) bool { return hasCookie(r, s.passFor(ticket)) })
+	return slices.ContainsFunc(tickets, func(ticket string) bool { return constantTimeEqual(bearerToken(r), s.passFor(ticket)) })
 }
 
 // A ticketReply carries a one-time login URL.
@@ -146,7 +146,7 @@ func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, err.Error(), http.StatusGone)
 			return
 		}
-		s.logIn(w, r, s.passFor(secret))
+		handOver(w, r, s.passFor(secret))
 	}
 }
 
@@ -161,7 +161,7 @@ func RequestTicket(ctx context.Context, address string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	r.AddCookie(&http.Cookie{Name: cookieName(r), Value: key})
+	r.Header.Set("Authorization", "Bearer "+key)
 	// The key must not leave this machine. Use no proxy, and bind to the page's IP address so that the dial fails if that
 	// address is no longer ours.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: at.Addr().AsSlice()}}

@@ -27,7 +27,7 @@ func newTicketTest(t *testing.T, at string) ticketTest {
 func (t ticketTest) issue() string {
 	t.Helper()
 	r, w := httptest.NewRequest("POST", "http://127.0.0.1:4000"+ticketPath, nil), httptest.NewRecorder()
-	r.Header.Set("Cookie", "parking-4000=SECRETKEY")
+	r.Header.Set("Authorization", "Bearer SECRETKEY")
 	t.server.Handler().ServeHTTP(w, r)
 	var reply ticketReply
 	if err := json.Unmarshal(w.Body.Bytes(), &reply); err != nil || strings.Contains(reply.Address, "SECRETKEY") {
@@ -36,8 +36,8 @@ func (t ticketTest) issue() string {
 	return reply.Address
 }
 
-// expect sends a request from the given client IP, and checks the response. A cookie must be set if and only if the
-// status is 200. No response may reveal the page's key.
+// expect sends a request from the given client IP, and checks the response. It must hand over a pass if and only if the
+// status is 303. No response may reveal the page's key.
 func (t ticketTest) expect(method, address, from string, status int, text string, headers ...string) {
 	t.Helper()
 	r, w := httptest.NewRequest(method, address, nil), httptest.NewRecorder()
@@ -46,10 +46,10 @@ func (t ticketTest) expect(method, address, from string, status int, text string
 		r.Header.Set(headers[i], headers[i+1])
 	}
 	t.server.Handler().ServeHTTP(w, r)
-	cookie := w.Header().Get("Set-Cookie")
-	hasKey := strings.Contains(cookie+w.Body.String(), "SECRETKEY")
-	if w.Code != status || !strings.Contains(w.Body.String(), text) || hasKey || (cookie != "") != (status == http.StatusOK) {
-		t.Errorf("%s %s from %s with %q: %d %q, cookie %q; want %d %q", method, address, from, headers, w.Code, w.Body, cookie, status, text)
+	target := w.Header().Get("Location")
+	hasKey := strings.Contains(target+w.Body.String(), "SECRETKEY")
+	if w.Code != status || !strings.Contains(w.Body.String(), text) || hasKey || (target != "") != (status == http.StatusSeeOther) {
+		t.Errorf("%s %s from %s with %q: %d %q, redirect to %q; want %d %q", method, address, from, headers, w.Code, w.Body, target, status, text)
 	}
 }
 
@@ -58,7 +58,7 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 		p := newTicketTest(t, "127.0.0.1:4000")
 		first, second := p.issue(), p.issue()
 		time.Sleep(30 * time.Second)
-		p.expect("GET", first, "127.0.0.1", 200, "url=/ui/", "Sec-Fetch-Site", "none")
+		p.expect("GET", first, "127.0.0.1", 303, "/ui/#key=", "Sec-Fetch-Site", "none")
 		p.expect("GET", first, "127.0.0.1", 410, "was already used")
 		time.Sleep(time.Millisecond)
 		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
@@ -70,35 +70,34 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 	})
 }
 
-// Redeeming a one-time ticket yields a session cookie, which must not give access to the page's key or to more tickets.
-// Reusing the ticket suggests theft, so the server must revoke the cookie and close its event streams.
+// Redeeming a one-time ticket yields a pass, which must not give access to the page's key or to more tickets.
+// Reusing the ticket suggests theft, so the server must revoke the pass and close its event streams.
 func TestSecondUseRevokesPass(t *testing.T) {
 	t.Parallel()
 	p := newTestPage(t, nil)
-	redeem := func() (path, cookie string) {
+	redeem := func() (path, pass string) {
 		address, err := RequestTicket(t.Context(), p.Address())
 		if err != nil {
 			t.Fatal(err)
 		}
 		path = strings.TrimPrefix(address, p.http.URL)
-		cookie, _, _ = strings.Cut(p.request("GET", path, "", "Cookie", "").header.Get("Set-Cookie"), ";")
-		return path, cookie
+		_, pass, _ = strings.Cut(p.request("GET", path, "", "Authorization", "").header.Get("Location"), "#key=")
+		return path, pass
 	}
 	_, honest := redeem()
 	ticket, stolen := redeem()
-	_, pass, _ := strings.Cut(stolen, "=")
-	expect := func(status int, method, path, cookie string) {
+	expect := func(status int, method, path, token string) {
 		t.Helper()
-		r := p.request(method, path, `{"node":"larry","line":"heal"}`, "Cookie", cookie)
-		if r.status != status || r.header.Get("Set-Cookie") != "" {
-			t.Errorf("%s %s with the cookie %q: %d %s, want %d", method, path, cookie, r.status, r.body, status)
+		r := p.request(method, path, `{"node":"larry","line":"heal"}`, "Authorization", "Bearer "+token)
+		if r.status != status {
+			t.Errorf("%s %s with the token %q: got %d %s, want %d", method, path, token, r.status, r.body, status)
 		}
 	}
 	expect(200, "POST", "/ui/command", stolen)
 	expect(403, "POST", ticketPath, stolen)
-	expect(401, "GET", "/ui?key="+pass, "")
+	expect(401, "GET", "/ui?key="+stolen, "")
 
-	thief, owner := p.stream("", "Cookie", stolen), p.stream("")
+	thief, owner := p.stream("", "Authorization", "Bearer "+stolen), p.stream("")
 	larry := watch.NodeState{Name: "larry", Life: "larry/00000000", Digest: "d", Gates: []lot.GateID{}, Sees: []string{}, Page: p.Address()}
 	p.fake.events <- []*watch.Event{{
 		Kind:  watch.KindSnapshot,
@@ -114,7 +113,7 @@ func TestSecondUseRevokesPass(t *testing.T) {
 	expect(410, "GET", ticket, "")
 	expect(403, "POST", "/ui/command", stolen)
 	expect(200, "POST", "/ui/command", honest)
-	expect(200, "POST", "/ui/command", strings.Replace(stolen, pass, p.key, 1))
+	expect(200, "POST", "/ui/command", p.key)
 	for thief.Scan() {
 	}
 	if err := thief.Err(); err != nil {
@@ -136,7 +135,7 @@ func TestRefusedRequestLeavesTicket(t *testing.T) {
 	p.expect("GET", strings.Replace(address, "?ticket=", "?key=", 1), "127.0.0.1", 401, "needs a key")
 	p.expect("GET", address+"A", "127.0.0.1", 410, "is invalid")
 	p.expect("GET", "http://127.0.0.1:4000/ui?ticket=", "127.0.0.1", 410, "is invalid")
-	p.expect("GET", address, "::1", 200, "url=/ui/")
+	p.expect("GET", address, "::1", 303, "/ui/#key=")
 }
 
 // If the page listens only on a non-loopback address, local browsers connect from that address and must be able to
@@ -148,20 +147,20 @@ func TestTicketOfPageWithoutLoopback(t *testing.T) {
 		t.Errorf("the address is %s", address)
 	}
 	p.expect("GET", address, "10.0.0.6", 403, "only works on the computer")
-	p.expect("GET", address, "10.0.0.5", 200, "url=/ui/")
+	p.expect("GET", address, "10.0.0.5", 303, "/ui/#key=")
 }
 
 func TestTicketsNeedKeyAndHaveLimit(t *testing.T) {
 	p := newTicketTest(t, "127.0.0.1:4000")
 	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 401, "needs a key")
 	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 403, "other sites",
-		"Cookie", "parking-4000=SECRETKEY", "Origin", "http://127.0.0.1:1")
+		"Authorization", "Bearer SECRETKEY", "Origin", "http://127.0.0.1:1")
 	oldest, next := p.issue(), p.issue()
 	for range maxTickets - 1 {
 		p.issue()
 	}
 	p.expect("GET", oldest, "127.0.0.1", 410, "has expired")
-	p.expect("GET", next, "127.0.0.1", 200, "url=/ui/")
+	p.expect("GET", next, "127.0.0.1", 303, "/ui/#key=")
 }
 
 func TestRequestTicket(t *testing.T) {
@@ -170,7 +169,7 @@ func TestRequestTicket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := p.request("GET", strings.TrimPrefix(address, p.http.URL), "", "Cookie", ""); r.status != http.StatusOK {
+	if r := p.request("GET", strings.TrimPrefix(address, p.http.URL), "", "Authorization", ""); r.status != http.StatusSeeOther {
 		t.Errorf("%s answers %d %s", address, r.status, r.body)
 	}
 	if address, err := RequestTicket(t.Context(), p.Address()+"A"); err == nil {

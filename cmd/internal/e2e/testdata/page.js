@@ -226,11 +226,19 @@ globalThis.observer = {
 };
 
 {
-  const Original = EventSource;
-  globalThis.EventSource = class extends Original {
-    constructor(...args) {
-      super(...args);
-      this.addEventListener('message', message => observer.events.push(JSON.parse(message.data)));
+  // Reads along with the page's event stream.
+  const Original = WritableStream;
+  globalThis.WritableStream = class extends Original {
+    constructor(sink) {
+      let text = '';
+      super({
+        write(chunk) {
+          const messages = (text + chunk).split('\n\n');
+          text = messages.pop();
+          for (const message of messages.filter(m => /^id: /m.test(m))) observer.events.push(JSON.parse(message.split('\ndata: ')[1]));
+          sink.write(chunk);
+        },
+      });
     }
   };
 }

@@ -1,8 +1,17 @@
 // Starts the page for nodes that are processes. The web site starts it for nodes in the browser: see cmd/site.
 import { $ } from './dom.js';
+import { fetchWithKey, saveKey } from './key.js';
 import { Page } from './page.js';
 import { Server } from './server.js';
 
-const info = await fetch('info').then(reply => reply.json()).catch(() => null);
-if (info) globalThis.parking = new Page(info, page => new Server(page)); // global for tests
-else $('#headline h1').textContent = 'The process that serves this page is not responding. Reload the page.';
+const reply = await fetchWithKey('info').catch(() => null), info = await reply?.json().catch(() => null);
+if (info) {
+  saveKey();
+  globalThis.parking = new Page(info, page => new Server(page)); // global for tests
+} else if (reply?.status === 401) {
+  $('#headline h1').textContent = 'This page needs a key. Open the full address that "parking ui" prints.';
+} else if (reply?.status === 403) {
+  $('#headline h1').textContent = 'You were logged out because your one-time link was reused. Open the address that parking printed.';
+} else {
+  $('#headline h1').textContent = 'The process that serves this page is not responding. Reload the page.';
+}

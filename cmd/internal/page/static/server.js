@@ -1,8 +1,10 @@
 // The process that serves this page. No other module of the page uses the network, so the page also works with other
 // sources of events that have the members now, isLive, command, next, skipTo and story.
+import { fetchWithKey } from './key.js';
 import { Stream } from './stream.js';
 
-const post = (path, request) => fetch(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
+const post = (path, request) =>
+  fetchWithKey(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
 
 export class Server extends Stream {
   constructor(page) {
@@ -30,7 +32,7 @@ export class Server extends Stream {
 
   /** Returns a session that repeats what has happened, as the answer of a command. */
   story() {
-    return fetch('story.park').then(async reply => ({ ok: reply.ok, answer: await reply.text() }))
+    return fetchWithKey('story.park').then(async reply => ({ ok: reply.ok, answer: await reply.text() }))
       .catch(() => ({ ok: false, answer: `${this.page.server} does not answer.` })); // also if the connection breaks within the answer
   }
 }

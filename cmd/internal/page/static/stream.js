@@ -1,3 +1,6 @@
+import { readEvents } from './events.js';
+import { fetchWithKey } from './key.js';
+
 const QUIET = 3000; // milliseconds without a message, after which the connection is dead: the server sends one at least each second
 const PATIENCE = 1500; // milliseconds that the server has for an answer
 const PAUSES = [250, 10_000]; // milliseconds between two attempts to connect: after the first failure, and at most
@@ -26,7 +29,7 @@ export class Stream {
     this.shareConnections();
     setInterval(() => {
       if (this.isAsking || this.isResting || Date.now() <= this.deadline) return;
-      this.reconnect(this.source.readyState === EventSource.CLOSED ? '' : 'stuck');
+      this.reconnect(this.source.signal.aborted ? '' : 'stuck');
     }, PAUSES[0]);
   }
 
@@ -39,31 +42,30 @@ export class Stream {
     this.connect();
   }
 
-  connect() {
-    this.source?.close();
-    this.source = new EventSource(this.address);
+  async connect() {
+    this.source?.abort();
+    const { signal } = this.source = new AbortController();
     this.deadline = Date.now() + QUIET; // when the connection counts as dead, or when the page connects again
-    this.source.addEventListener('heartbeat', message => {
-      this.setClock(JSON.parse(message.data).at);
-      this.hear();
-    });
-    this.source.onerror = () => {
-      if (this.source.readyState === EventSource.CLOSED) this.reconnect('refused');
-      else this.wait(); // a short break needs no notice, because another node can take over
-    };
     let isFirst = true;
-    this.source.onmessage = message => {
-      const event = JSON.parse(message.data);
+    const refusal = await readEvents(this.address, signal, (event, id) => {
+      if (event.kind === 'heartbeat') {
+        this.setClock(event.at);
+        return this.hear();
+      }
       // The server does not continue the former stream. If it begins with events that this page has already, nothing is
       // missing, so the page ignores the snapshot, too.
       if (isFirst && event.kind === 'snapshot' && !event.part && event.at <= this.latest) this.known = this.latest + TOLERANCE;
       isFirst = false;
-      this.last = message.lastEventId;
+      this.last = id;
       this.hear();
       if (event.at <= this.known) return;
       this.latest = event.at;
       this.receive(event);
-    };
+    });
+    const symptom = refusal && await this.noteRefusal(refusal);
+    if (signal.aborted) return;
+    if (symptom) this.reconnect(symptom);
+    else this.wait(); // a short break needs no notice, because another node can take over
   }
 
   /**
@@ -76,7 +78,7 @@ export class Stream {
     pages.onmessage = () => {
       if (!document.hidden) return;
       this.isResting = true;
-      this.source.close();
+      this.source.abort();
     };
     document.addEventListener('visibilitychange', () => {
       if (document.hidden || !this.isResting) return;
@@ -94,7 +96,7 @@ export class Stream {
 
   /** Closes the stream. The page connects again after a pause, which grows. */
   wait() {
-    this.source.close();
+    this.source.abort();
     this.deadline = Date.now() + this.pause;
     this.pause = Math.min(2 * this.pause, PAUSES[1]);
   }
@@ -102,7 +104,7 @@ export class Stream {
   /** Connects again if the server answers. symptom is what the page has noticed: stuck, refused or nothing. */
   async reconnect(symptom) {
     if (this.isAsking || this.isResting) return;
-    this.source.close();
+    this.source.abort();
     this.isAsking = true;
     const problem = await this.findProblem(symptom);
     this.isAsking = false;
@@ -114,8 +116,7 @@ export class Stream {
 
   async findProblem(symptom) {
     let failure;
-    const ask = path => fetch(path, { signal: AbortSignal.timeout(PATIENCE) }).catch(error => { failure = error; });
-    const reply = await ask('info');
+    const reply = await fetchWithKey('info', { signal: AbortSignal.timeout(PATIENCE) }).catch(error => { failure = error; });
     if (reply?.status === 401) return 'replaced';
     if (reply?.status === 403) return this.noteRefusal(reply);
     if (!reply?.ok) return failure?.name === 'TimeoutError' ? 'frozen' : 'silent';
@@ -126,12 +127,11 @@ export class Stream {
       return '';
     }
     Object.assign(this.info, info); // another node can serve the page now
-    if (symptom !== 'refused') return symptom;
-    return this.noteRefusal(await ask(this.address)); // an EventSource hides the reason
+    return symptom;
   }
 
   async noteRefusal(reply) {
-    this.refusal = reply && !reply.ok ? (await reply.text().catch(() => '')).trim() : '';
+    this.refusal = (await reply.text().catch(() => '')).trim();
     return 'refused';
   }
 

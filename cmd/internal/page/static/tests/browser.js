@@ -184,6 +184,7 @@ export const browser = {
   isCalm: true, // the viewer prefers reduced motion
   answers: {}, // by path: a function that gets the options of the request, and returns the answer, or throws if there is none
   streams: [], // all event streams, the latest last
+  stored: new Map(), // the content of localStorage
   channels: [],
   timers: [],
   frames: [],
@@ -198,7 +199,7 @@ export const browser = {
   },
 
   /** Waits until the page has handled all answers. */
-  async settle() { for (let i = 0; i < 20; i++) await null; },
+  async settle() { for (let i = 0; i < 40; i++) await null; },
 
   /** Draws the next frame. */
   draw() { for (const frame of this.frames.splice(0)) frame(this.now); },
@@ -211,31 +212,34 @@ export const reply = (body, { status = 200 } = {}) => ({
   ok: status < 300, status, json: async () => JSON.parse(body), text: async () => body,
 });
 
+/** The body of a response with server-sent events. Unlike a real one, it delivers them synchronously. */
 class EventStream {
-  static CONNECTING = 0;
-  static OPEN = 1;
-  static CLOSED = 2;
-  readyState = 0;
-  listeners = {}; // of events with a name
-  constructor(address) {
+  isOpen = true;
+  ending = Promise.withResolvers();
+  constructor(address, { signal }) {
     this.address = address;
+    signal.onabort = () => this.break();
+    this.ending.promise.catch(() => {}); // the page may abort before it reads
     browser.streams.push(this);
   }
-  addEventListener(name, listener) { this.listeners[name] = listener; }
-  close() { this.readyState = 2; }
-  /** Connects the stream. The server then sends a heartbeat at once. */
-  open() {
-    this.readyState = 1;
-    this.beat();
+  pipeThrough() { return this; }
+  pipeTo(sink) {
+    this.write = sink.write;
+    return this.ending.promise;
   }
-  beat(time = browser.now) { this.listeners.heartbeat({ data: JSON.stringify({ kind: 'heartbeat', at: time }) }); }
-  send(id, event) { this.onmessage({ lastEventId: String(id), data: JSON.stringify(event) }); }
-  /** Breaks the connection. The stream is closed only if the server has refused it. */
-  break({ isRefused = false } = {}) {
-    this.readyState = isRefused ? 2 : 0;
-    this.onerror();
+  /** Sends the heartbeat with which the server confirms a connection. */
+  open() { this.beat(); }
+  beat(time = browser.now) { this.write(`event: heartbeat\ndata: ${JSON.stringify({ kind: 'heartbeat', at: time })}\n\n`); }
+  send(id, event) { this.write(`id: ${id}\ndata: ${JSON.stringify(event)}\n\n\n`); }
+  /** Breaks the connection, and waits until the page has noticed. */
+  break() {
+    this.isOpen = false;
+    this.ending.reject(new TypeError('the connection broke'));
+    return browser.settle();
   }
 }
+
+browser.answers.events = (options, address) => ({ ok: true, body: new EventStream(address, options) });
 
 const root = new Element('html');
 globalThis.document = Object.assign(root, {
@@ -263,14 +267,17 @@ Object.assign(globalThis, {
   requestAnimationFrame: frame => browser.frames.push(frame),
   setInterval: run => browser.timers.push(run),
   setTimeout: () => {},
-  EventSource: EventStream,
+  WritableStream: class { constructor(sink) { return sink; } },
+  reportError: error => { throw error; },
   BroadcastChannel: class {
     sent = [];
     constructor() { browser.channels.push(this); }
     postMessage(message) { this.sent.push(message); }
   },
-  fetch: async (path, options) => browser.answers[path.split('?')[0]](options),
-  location: { reload: () => browser.reloads++ },
+  fetch: async (path, options) => browser.answers[path.split('?')[0]](options, path),
+  location: { pathname: '/ui/', hash: '#key=KEY', reload: () => browser.reloads++ },
+  history: { replaceState() { location.hash = ''; } },
+  localStorage: { getItem: name => browser.stored.get(name) ?? null, setItem: (name, value) => browser.stored.set(name, value) },
 });
 Date.now = performance.now = () => browser.now;
 URL.createObjectURL = file => {

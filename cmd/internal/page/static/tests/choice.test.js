@@ -10,13 +10,14 @@ const texts = selector => document.querySelectorAll(selector).map(element => ele
 function choose(subject) {
   list.value = subject;
   list.dispatch('change');
+  return browser.settle(); // the page may open another stream
 }
 
-function begin(subject = '') {
+async function begin(subject = '') {
   page.clear();
   page.zoom = page.fit.zoom = 1;
   page.stream.latest = 0; // each cluster begins at the same time
-  choose(subject);
+  await choose(subject);
   return connectCluster(page, NAMES);
 }
 
@@ -27,8 +28,8 @@ function draw(c) {
   for (let i = 0; i < 2; i++) browser.draw(); // the first frame measures the diagram
 }
 
-test('choice: the list offers the subjects of the ledger, and only some of them cost the nodes anything', () => {
-  const c = begin(), offered = () => list.children.filter(option => !option.hidden).map(option => option.textContent);
+test('choice: the list offers the subjects of the ledger, and only some of them cost the nodes anything', async () => {
+  const c = await begin(), offered = () => list.children.filter(option => !option.hidden).map(option => option.textContent);
   draw(c);
   equal(offered(), ['Vehicles', 'Gossip', 'Dots', 'Failure detection'], 'the list under crdt');
   c.report('larry', {});
@@ -41,42 +42,42 @@ test('choice: the list offers the subjects of the ledger, and only some of them 
   equal(['', 'gossip', 'dots', 'consensus', 'failure detection'].map(asks), [false, true, false, true, false], 'who asks for details');
 });
 
-test('choice: it draws the past again, but counts no copies that the nodes have not reported', () => {
-  const c = begin();
+test('choice: it draws the past again, but counts no copies that the nodes have not reported', async () => {
+  const c = await begin();
   c.add({ kind: 'gate', node: 'larry', gates: [1], on: true, why: 'first node' });
   c.receive('gary', [c.enter('larry', 'OLD')]);
   c.add({ kind: 'member', node: 'gary', of: 'harry', turn: 'failed' });
-  const look = subject => {
-    choose(subject);
+  const look = async subject => {
+    await choose(subject);
     draw(c);
     return [texts('.gate'), texts('.lot[data-node="gary"] .more')[0], page.history.marks.length];
   };
-  equal(look('failure detection'), [[], 'larryaliveharryfailed', 3], 'failure detection');
-  equal(look('dots'), [[], 'seenlarry 1carsOLDlarry 1', 2], 'dots');
-  equal(look(''), [['1'], '', 2], 'vehicles');
-  equal(look('gossip'), [[], '', 2], 'gossip');
+  equal(await look('failure detection'), [[], 'larryaliveharryfailed', 3], 'failure detection');
+  equal(await look('dots'), [[], 'seenlarry 1carsOLDlarry 1', 2], 'dots');
+  equal(await look(''), [['1'], '', 2], 'vehicles');
+  equal(await look('gossip'), [[], '', 2], 'gossip');
   const change = c.enter('larry', 'NEW');
   for (const from of ['larry', 'harry']) c.add({ kind: 'copy', node: 'gary', lane: 'gossip', from, dots: [change.dot] });
   c.receive('gary', [change]);
-  equal(look('gossip')[1], '2 copies', 'a later change');
+  equal((await look('gossip'))[1], '2 copies', 'a later change');
   equal(page.history.arrows.at(-1).x > page.history.marks.at(-1).x, true, 'whether the faint copy ends behind the merge');
 });
 
-test('choice: a lesson only sets it', () => {
-  const c = begin(), slide = () => c.add({ kind: 'slide', slide: { subject: 'anti-entropy', hidden: 'gates', text: '' } });
+test('choice: a lesson only sets it', async () => {
+  const c = await begin(), slide = () => c.add({ kind: 'slide', slide: { subject: 'anti-entropy', hidden: 'gates', text: '' } });
   const look = () => [list.value, page.history.subject.name, [...page.history.hidden].join(' ')];
   page.history.choice = null;
   slide();
   equal(look(), ['gossip', 'anti-entropy', 'gates'], 'at first');
-  choose('');
+  await choose('');
   slide();
   equal(look(), ['', '', ''], 'after a choice');
-  choose('gossip');
+  await choose('gossip');
   equal(look(), ['gossip', 'anti-entropy', 'gates'], 'after the way back');
 });
 
-test('fit: an action stays in view with all its effects, until the next one', () => {
-  const c = begin(), isInView = x => page.diagram.x(x) > page.area.left;
+test('fit: an action stays in view with all its effects, until the next one', async () => {
+  const c = await begin(), isInView = x => page.diagram.x(x) > page.area.left;
   const died = c.add({ kind: 'life', node: 'larry', turn: 'died', after: 5000 });
   for (let gate = 1; gate < 30; gate++) c.add({ kind: 'gate', node: 'gary', gates: [gate], on: true, why: 'larry failed', after: 300 });
   c.add({ kind: 'command', node: 'gary', line: 'status', ok: true, after: 10_000 });
@@ -98,8 +99,8 @@ test('fit: an action stays in view with all its effects, until the next one', ()
   equal(page.zoom, 1, 'the zoom while a program lets vehicles in');
 });
 
-test('fit: the zoom survives a frame in which nothing can fit', () => {
-  const c = begin();
+test('fit: the zoom survives a frame in which nothing can fit', async () => {
+  const c = await begin();
   c.enter('gary', 'A');
   draw(c);
   page.area = { ...page.area, right: page.area.left - 1 };
@@ -113,8 +114,8 @@ test('fit: the zoom survives a frame in which nothing can fit', () => {
   equal(page.zoom, 1, 'the zoom after a frame without events');
 });
 
-test('headline: under Raft, an election comes before the gates, and a cut link has no detour', () => {
-  const c = begin(), headline = () => Object.values(page.history.headlines.at(page.history.scale.position(c.at + 9000))).join(' ');
+test('headline: under Raft, an election comes before the gates, and a cut link has no detour', async () => {
+  const c = await begin(), headline = () => Object.values(page.history.headlines.at(page.history.scale.position(c.at + 9000))).join(' ');
   for (const node of NAMES) c.report(node, { leader: 'larry' });
   c.add({ kind: 'fault', id: '1', on: true, what: 'link', cut: ['larry>harry', 'harry>larry'], after: 5000 });
   equal(headline().includes('nodes relay nothing'), true, headline());
@@ -127,16 +128,16 @@ test('headline: under Raft, an election comes before the gates, and a cut link h
   equal(headline(), 'gary has died. The lot is unavailable: 2 of 3 voters must agree.', 'without a majority');
 });
 
-test('headline: it tells of an election that the page has missed', () => {
-  const c = begin();
+test('headline: it tells of an election that the page has missed', async () => {
+  const c = await begin();
   for (const node of NAMES) c.report(node, { leader: 'larry' });
   const { group, ...state } = page.history.node('gary').now;
   const gary = { ...state, name: 'gary', sees: [], group: { ...group, term: 2, leader: 'gary' } };
   equal(page.history.headlines.at(c.add({ kind: 'snapshot', part: true, nodes: [gary], after: 5000 })).what, 'gary is the leader.', 'it');
 });
 
-test('loss: the cross of a message between distant rows lies on no line', () => {
-  const c = begin();
+test('loss: the cross of a message between distant rows lies on no line', async () => {
+  const c = await begin();
   c.add({ kind: 'lost', node: 'larry', to: 'harry', dots: [], what: 'a probe' });
   c.add({ kind: 'command', node: 'gary', line: 'status', ok: true, after: 5000 });
   draw(c);

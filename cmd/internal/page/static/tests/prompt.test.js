@@ -44,7 +44,8 @@ test('prompt: each answer of the server, and each failure, becomes readable text
       equal([shown(), panel()], [want, false], 'with the answer');
     }
   }
-  equal([request.method, request.headers, request.body], ['POST', { 'Content-Type': 'application/json' }, '{"node":"larry","line":"read"}'], 'the request');
+  const headers = { 'Content-Type': 'application/json', Authorization: 'Bearer KEY' };
+  equal([request.method, request.headers, request.body], ['POST', headers, '{"node":"larry","line":"read"}'], 'the request');
   request = null;
   type('  ');
   equal(request, null, 'the request for an empty line');

@@ -9,6 +9,7 @@ import { SvgContext } from '../svg.js';
 export async function openPage(info = { node: 'larry', faults: true }) {
   browser.answers.info = async () => reply(JSON.stringify(info));
   await import('../main.js');
+  await browser.settle();
   browser.stream.open();
   return globalThis.parking;
 }

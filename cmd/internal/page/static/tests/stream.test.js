@@ -6,7 +6,7 @@ import { connectCluster, openPage } from './screen.js';
 const session = 'S1', info = () => reply(JSON.stringify({ node: 'larry', faults: true, session }));
 const unreachable = () => { throw new TypeError('failed to fetch'); };
 const notice = () => document.querySelector('#notice').hidden ? '' : document.querySelector('#notice').textContent.replace(/^.*?\d: /, '');
-const open = () => browser.streams.filter(stream => stream.readyState !== EventSource.CLOSED).length;
+const open = () => browser.streams.filter(stream => stream.isOpen).length;
 const others = ' Switch to the page served by gary';
 
 const page = await openPage({ node: 'larry', faults: true, session }), c = connectCluster(page, ['larry', 'gary']);
@@ -23,10 +23,9 @@ const sendEvent = () => {
 const next = () => `events?after=${last}&session=${session}`;
 
 test('stream: after each break, the page asks for the events after its last one', async () => {
-  for (const isRefused of [true, false, true]) {
+  for (let i = 0; i < 3; i++) {
     sendEvent();
-    browser.stream.break({ isRefused });
-    await browser.settle();
+    await browser.stream.break();
     equal(open(), 0, 'streams while the page waits');
     await browser.pass(251);
     equal([browser.stream.address, open()], [next(), 1], 'streams');
@@ -48,7 +47,7 @@ test('stream: the page says why it is not live, each time', async () => {
     ]) {
       const heard = page.stream.now;
       browser.answers.info = answer;
-      browser.stream.break();
+      await browser.stream.break();
       equal(notice(), '', 'the notice at the beginning of a break');
       await browser.pass(5000);
       equal([notice(), page.stream.isLive, page.stream.now], [want + others, false, heard], 'while the server does not answer');
@@ -65,7 +64,7 @@ test('stream: a page without the key of another node names the command that open
   const { now } = page.history.node('gary'), { page: address } = now;
   now.page = 'http://127.0.0.1:4001/ui';
   browser.answers.info = unreachable;
-  browser.stream.break();
+  await browser.stream.break();
   await browser.pass(251);
   equal(notice(), 'larry, which serves this page, is not responding. For another page, type "parking ui gary"', 'the notice');
   now.page = address;
@@ -75,21 +74,31 @@ test('stream: a page without the key of another node names the command that open
 });
 
 test('stream: the page shows why the server refuses its events, and asks again after growing pauses', async () => {
-  browser.answers.events = () => reply('100 pages are already open; close one\n', { status: 503 });
+  const { events } = browser.answers;
   for (let i = 0; i < 2; i++) {
     const pauses = [];
-    for (let begin = browser.now; pauses.length < 8; begin = browser.now) {
-      const before = browser.streams.length;
-      browser.stream.break({ isRefused: true });
-      await browser.settle();
-      equal(notice(), 'larry sends no events to this page: 100 pages are already open; close one.' + others, 'the notice');
-      while (browser.streams.length === before) await browser.pass(50);
-      pauses.push(Math.floor((browser.now - begin) / 100) / 10);
-    }
+    let asked = browser.now;
+    browser.answers.events = () => {
+      pauses.push(Math.floor((browser.now - asked) / 100) / 10);
+      asked = browser.now;
+      return reply('100 pages are already open; close one\n', { status: 503 });
+    };
+    await browser.stream.break();
+    while (pauses.length < 8) await browser.pass(50);
+    equal(notice(), 'larry sends no events to this page: 100 pages are already open; close one.' + others, 'the notice');
     equal(pauses, [.3, .5, 1, 2, 4, 8, 10, 10], 'pauses in seconds');
+    browser.answers.events = events;
+    await browser.pass(10_001);
     browser.stream.open();
     equal(notice(), '', 'the notice when the server sends events again');
   }
+});
+
+test('stream: events arrive whole, wherever the network splits them', () => {
+  const { write } = browser.stream;
+  browser.stream.write = text => { for (const letter of text) write(letter); };
+  sendEvent();
+  browser.stream.write = write;
 });
 
 test('stream: the page notices within seconds that nothing arrives, although the connection stays open', async () => {
@@ -127,7 +136,7 @@ test('stream: a hidden page makes room for others, also while it waits for an an
     equal(open(), 1, 'streams of a hidden page without others');
     let answer;
     browser.answers.info = () => new Promise(resolve => { answer = () => resolve(info()); });
-    browser.stream.break();
+    await browser.stream.break();
     await browser.pass(251);
     channel.onmessage();
     answer();
@@ -137,6 +146,7 @@ test('stream: a hidden page makes room for others, also while it waits for an an
     browser.answers.info = info;
     setHidden(false);
     setHidden(false);
+    await browser.settle();
     equal([open(), browser.stream.address], [1, next()], 'streams of a page that is visible again');
     browser.stream.open();
     sendEvent();
@@ -152,7 +162,7 @@ test('stream: the page corrects a clock that is more than two seconds wrong', ()
 
 test('stream: if another node serves the page, the page goes on without the events that it has', async () => {
   browser.answers.info = () => reply(JSON.stringify({ node: 'gary', faults: false, session }));
-  browser.stream.break();
+  await browser.stream.break();
   await browser.pass(251);
   browser.stream.open();
   page.render();
@@ -169,7 +179,7 @@ test('stream: if another node serves the page, the page goes on without the even
 
 test('stream: a page of an earlier session loads itself again', async () => {
   browser.answers.info = () => reply('{"node":"larry","session":"S2"}');
-  browser.stream.break({ isRefused: true });
+  await browser.stream.break();
   for (let i = 0; i < 5; i++) await browser.pass(5000);
   equal([browser.reloads, open()], [1, 0], 'loads, and streams to the new session');
 });
