@@ -74,6 +74,9 @@ func assemble(goSupport []byte) (site, error) {
 	if err := s.addFiles(page.Files(), "page"); err != nil {
 		return nil, err
 	}
+	for _, name := range []string{"main.js", "server.js", "stream.js", "events.js", "key.js"} {
+		delete(s, "page/"+name) // these talk to a node's server
+	}
 	if err := s.addPages(); err != nil {
 		return nil, err
 	}

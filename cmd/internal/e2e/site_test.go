@@ -74,6 +74,7 @@ func TestSite(t *testing.T) {
 	})
 	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
+	t.Run("Firefox", func(t *testing.T) { testLinkInFirefox(t, dir) })
 	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })
 	t.Run("pause", func(t *testing.T) { testPauseKeepsHeadline(t, dir) })
 	t.Run("readable", func(t *testing.T) { testReadablePicture(t, dir) })
