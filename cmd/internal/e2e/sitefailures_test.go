@@ -8,13 +8,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 
 	"parking/node/testkit"
@@ -52,6 +56,7 @@ func (p *tab) awaitOutcome(kind pageKind) string {
 func testSiteFailures(t *testing.T, dir string) {
 	t.Run("files", func(t *testing.T) { testFailingFiles(t, dir) })
 	t.Run("settings", func(t *testing.T) { testServerSettings(t, dir) })
+	t.Run("worker", func(t *testing.T) { testWorkerClosesItself(t, dir) })
 	t.Run("blocked download", func(t *testing.T) { testBlockedDownload(t, dir) })
 }
 
@@ -204,5 +209,48 @@ func testBlockedDownload(t *testing.T, dir string) {
 
 	if !strings.Contains(said, "connect-src") {
 		t.Errorf("under connect-src 'none', the page says %q, want it to name that directive", said)
+	}
+}
+
+// A page that has failed must stop its worker, even in the middle of a download. It must not terminate the worker, because
+// that can crash the tab while the program is compiling. The crash itself needs a busy machine.
+func testWorkerClosesItself(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	for _, c := range []struct {
+		kind   pageKind
+		failed string
+	}{{lessonPage, "draft.js"}, {storyPage, "recorder.js"}} {
+		t.Run(c.kind.name, func(t *testing.T) {
+			host := startClassHost(t, dir)
+			var hasStalled atomic.Bool
+			host.setFault(func(w http.ResponseWriter, r *http.Request) bool {
+				switch {
+				case path.Base(r.URL.Path) == c.failed:
+					return replyWith(http.StatusServiceUnavailable)(w, r)
+				case path.Ext(r.URL.Path) == ".gz" && !hasStalled.Swap(true):
+					program, _ := os.ReadFile(filepath.Join(dir, path.Base(r.URL.Path)))
+					w.Write(program[:len(program)/4])
+					return staySilent(w, r)
+				}
+				return false
+			})
+			p := openAddress(t, browser, "the site", "about:blank")
+			p.do(call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
+				Source: `Worker.prototype.terminate = () => { globalThis.hasTerminated = true; }`,
+			}), chromedp.Navigate(host.plain+c.kind.file))
+
+			p.awaitText("body", "error 503")
+
+			if evaluate[bool](p, `!!globalThis.hasTerminated`) {
+				t.Fatalf("after %s failed, the page terminated its worker, want the worker to close itself", c.failed)
+			}
+			hasNoWorker := func() bool {
+				targets, err := chromedp.Targets(p.ctx)
+				return err == nil && !slices.ContainsFunc(targets, func(i *target.Info) bool { return i.Type == "worker" })
+			}
+			if !testkit.Poll(testkit.Patience, hasNoWorker) {
+				t.Errorf("%v after %s failed, the page still has a worker, want none", testkit.Patience, c.failed)
+			}
+		})
 	}
 }

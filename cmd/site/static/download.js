@@ -24,8 +24,8 @@ async function checkBrowser() {
   });
 }
 
-/** Returns the compiled program. Calls report with the share of the file that has arrived. */
-export async function download(report) {
+/** Returns the compiled program. Calls report with the share of the file that has arrived. signal cancels the request. */
+export async function download(report, signal) {
   await checkBrowser();
   // The service worker fills this cache, too. Only a secure page has caches.
   const cache = await globalThis.caches?.open(`parking ${SITE} ${VERSION}`).catch(() => null);
@@ -36,15 +36,15 @@ export async function download(report) {
     await cache.delete(ADDRESS).catch(() => {});
   }
   // The browser's HTTP cache can hold a damaged copy, too, so the second attempt goes past it.
-  return fetchAndStore('default', cache, report).catch(() => {
+  return fetchAndStore({ cache: 'default', signal }, cache, report).catch(() => {
     report(0);
-    return fetchAndStore('reload', cache, report);
+    return fetchAndStore({ cache: 'reload', signal }, cache, report);
   });
 }
 
 /** Fetches and compiles the program. It stores only a file that has compiled. */
-async function fetchAndStore(mode, cache, report) {
-  const reply = await fetch(ADDRESS, { cache: mode }).catch(() => { throw new Error('the server is not responding'); });
+async function fetchAndStore(options, cache, report) {
+  const reply = await fetch(ADDRESS, options).catch(() => { throw new Error('the server is not responding'); });
   if (!reply.ok) throw new Error(`the server returned error ${reply.status}`);
   const copy = cache && reply.clone();
   const program = await compile(reply, report).catch(cause => {

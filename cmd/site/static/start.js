@@ -34,7 +34,7 @@ async function start() {
   const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
   const early = []; // what the worker reports before the page listens
   const fail = failure => {
-    worker.terminate();
+    worker.postMessage({ kind: 'stop' });
     showFailure(failure); // see load.js
   };
   worker.onerror = () => fail({});

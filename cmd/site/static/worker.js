@@ -12,6 +12,7 @@ const DULL = 2e6; // microseconds without an event, after which a run that the v
 const LONGEST_STEP = 5e6; // microseconds
 const INTO_FLIGHT = 1000; // microseconds for which a step goes on, so that a new message is visible between its nodes
 
+const stopping = new AbortController();
 let module, run, lastFrame;
 let latest; // the number of the run that the page shows
 let speed = 1; // 0 is a pause; 'messages' is slow motion only while a message with news is on its way
@@ -24,7 +25,8 @@ const requests = {
     run = null;
     latest = number;
     const [{ download }, { Run }] = await imports;
-    module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share, isDownloading: share < 1 }));
+    const reportShare = share => postMessage({ task: 'Downloading the nodes', share, isDownloading: share < 1 });
+    module ??= program ?? download(reportShare, stopping.signal);
     const next = await Run.start(await module, scenario), { until = 0, inputs } = scenario;
     const awaited = inputs.at(-1)?.kind === 'measure' ? inputs.length : 0;
     while (!next.failure && (next.now < until || !next.replies.has(awaited))) {
@@ -55,6 +57,13 @@ const requests = {
     const { moves } = run;
     run.advance(run.now + LONGEST_STEP, () => run.moves > moves);
     run.advance(run.now + INTO_FLIGHT);
+  },
+
+  /** Takes the place of Worker.terminate, which can crash Chromium's tab while the program is compiling. */
+  async stop() {
+    stopping.abort();
+    await Promise.allSettled([module]);
+    close();
   },
 };
 

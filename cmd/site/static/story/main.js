@@ -87,26 +87,20 @@ function setStatus(sentence) {
   $('#status progress').hidden = true;
 }
 
-function fail(failure) {
-  worker.terminate();
-  showFailure(failure); // see load.js
-}
-
 function addStep(step) {
   steps.push(step);
   // Without the service worker, the site only needs the network again.
   if (steps.length === 1) navigator.serviceWorker?.register('offline.js').catch(() => {});
-  if (isLast(step)) worker.terminate();
   if (isWaiting()) showAddress();
   if (!isWaiting()) setStatus('The three computers are real programs running in this tab.');
   showDots();
 }
 
 const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
-worker.onerror = () => fail({});
+worker.onerror = () => showFailure({}); // see load.js
 worker.onmessage = ({ data: { share, step, error } }) => {
   $('#status').classList.toggle('fetching', share < 1);
-  if (error) fail(error);
+  if (error) showFailure(error);
   else if (step) addStep(step);
   else $('#status progress').value = share;
 };

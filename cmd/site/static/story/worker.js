@@ -1,8 +1,12 @@
-// Downloads the nodes and records the story, outside the thread of the page.
+// Downloads the nodes and records the story, outside the thread of the page. The worker closes itself, because
+// Worker.terminate can crash Chromium's tab while the program is compiling.
 
 // These imports are dynamic because Firefox reports no error when a worker's static import fails.
 const imports = Promise.all([import('../download.js'), import('./recorder.js'), import('../wasm_exec.js')]);
-imports.catch(reportError);
+imports.catch(error => {
+  reportError(error);
+  close();
+});
 
 onmessage = async ({ data: { seed } }) => {
   const [{ describeFailure, download }, { record }] = await imports;
@@ -12,4 +16,5 @@ onmessage = async ({ data: { seed } }) => {
   } catch (error) {
     postMessage({ error: describeFailure(error) });
   }
+  close();
 };
