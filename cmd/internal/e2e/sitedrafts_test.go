@@ -115,8 +115,11 @@ func testDraftReplacedElsewhere(t *testing.T, browser context.Context, home stri
 func testResetInAnotherTab(t *testing.T, browser context.Context, home string) {
 	older, newer := mergeEditor.open(t, browser, home), mergeEditor.open(t, browser, home)
 	starter := evaluate[string](older, `document.querySelector('#code').value`)
+	evaluate[any](older, `document.querySelector('#attack').click()`)
+	older.await("the attack has ended", `document.querySelector('[data-outcome]')`)
 	mergeEditor.write(newer, "an hour of work")
 	older.await("the older tab has heard of the change", `heard === 1`)
+	older.wantNoOutcome("an edit in another tab", "You have changed the code")
 
 	evaluate[any](newer, `confirm = () => true; document.querySelector('#reset').click()`)
 	older.await("the older tab has heard of the reset", `heard === 2`)

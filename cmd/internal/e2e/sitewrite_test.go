@@ -41,6 +41,21 @@ func (p *tab) attack(code, outcome, words string) {
 		(box => box.top >= 0 && box.bottom <= innerHeight)(document.querySelector('#result h2').getBoundingClientRect())`)
 }
 
+// wantNoOutcome checks that the page passes no verdict, and that its result starts with note, or is empty if note is.
+func (p *tab) wantNoOutcome(after, note string) {
+	p.t.Helper()
+	if got := evaluate[string](p, `document.querySelector('#outcome').dataset.outcome ?? ''`); got != "" {
+		p.t.Errorf("after %s, data-outcome is %q, want none", after, got)
+	}
+	got := evaluate[string](p, `document.querySelector('#result').textContent`)
+	if note == "" && got != "" {
+		p.t.Errorf("after %s, the result says %q, want nothing", after, got)
+	}
+	if !strings.HasPrefix(got, note) {
+		p.t.Errorf("after %s, the result says %q, want it to start with %q", after, got, note)
+	}
+}
+
 func (p *tab) awaitLots(states string, cars int) {
 	p.t.Helper()
 	p.await(fmt.Sprintf("the lots show %s and %d cars", states, cars), fmt.Sprintf(`document.querySelectorAll('.car').length === %d &&
@@ -62,6 +77,9 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.checkStoryAccessibility()
 	p.click("Play again")
 	p.awaitLots(`["TAXI"] []`, 1)
+	p.awaitLots(`["TAXI"] ["TAXI"]`, 2)
+	p.writeCode("// a repair")
+	p.wantNoOutcome("editing broken code", "You have changed the code")
 	p.awaitLots(`["TAXI"] ["TAXI"]`, 2)
 
 	// These cases need a real browser, which can locate a syntax error and interrupt an infinite loop.
@@ -91,6 +109,12 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	doorkeeper := strings.Replace(evaluate[string](p, `document.querySelector('#answer').textContent`),
 		"Math.ceil((spaces - rank) / nodes.length)", "rank ? 0 : spaces", 1)
 	p.attack(doorkeeper, "kept", "larry is the only gatekeeper")
+	mergeEditor.write(p, "while (true);")
+	p.wantNoOutcome("editing code that has survived", "")
+	p.click("Attack")
+	p.awaitText("#result", "Attacking…")
+	mergeEditor.write(p, doorkeeper)
+	p.wantNoOutcome("editing code during an attack", "")
 
 	p.load(chromedp.Reload())
 	p.await("a reload keeps the code", fmt.Sprintf(`document.querySelector('#code').value === %q`, doorkeeper))

@@ -51,9 +51,13 @@ export class Draft {
   warned = '';
   warning = document.createElement('p');
 
-  /** @param {HTMLTextAreaElement} editor */
-  constructor(editor) {
+  /**
+   * @param {HTMLTextAreaElement} editor
+   * @param {() => void} onEdit is called when the student has changed the text, in this tab or another
+   */
+  constructor(editor, onEdit = () => {}) {
     this.editor = editor;
+    this.onEdit = onEdit;
     this.warning.className = 'warning';
     this.warning.setAttribute('role', 'alert');
     editor.addEventListener('input', () => this.save());
@@ -106,6 +110,7 @@ export class Draft {
     else this.unsaved.set(key, { text, base: read(key), warning: WARNINGS.refused });
     this.known = read(key);
     this.updateWarning();
+    this.onEdit();
   }
 
   /** Discards this tab's text, but not a newer one from another tab. */
@@ -121,12 +126,14 @@ export class Draft {
   /** Shows the text that another tab has stored in the meantime, unless that would lose the student's work in this one. */
   catchUp() {
     const { key, editor } = this, stored = read(key), isTyping = performance.now() - this.typedAt < TYPING;
+    const before = editor.value;
     if (stored !== this.known && !this.unsaved.has(key)) {
       const losesWork = stored === null || !isTyping && !hasLinesOf(stored, this.work);
       if (losesWork && this.known) this.unsaved.set(key, { text: editor.value, base: null });
       else if (stored && !isTyping) editor.value = this.known = stored;
     }
     this.updateWarning();
+    if (editor.value !== before) this.onEdit();
   }
 
   updateWarning() {

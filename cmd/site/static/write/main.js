@@ -1,7 +1,7 @@
 // The page. It shows the task that the address names, keeps the learner's code, and lets a worker attack it.
 import { $, create, setText } from '../story/dom.js';
 import { Draft } from '../draft.js';
-import { format, report, showSizes } from './report.js';
+import { format, markOutdated, report, showSizes } from './report.js';
 import { TASKS } from './tasks.js';
 
 // The watchdog counts ticks, not time: a computer that is busy or asleep holds its ticks back along with the worker.
@@ -9,7 +9,7 @@ const TICK = 100, PATIENCE = 40; // milliseconds, and ticks for one call
 const STALL = 100; // ticks that the worker may take to load before the page mentions it
 const CONFIRM = 'Replace my code';
 
-const editor = $('#code'), draft = new Draft(editor);
+const editor = $('#code'), draft = new Draft(editor, withdrawResult);
 let name, worker, watchdog;
 
 function showTask() {
@@ -38,6 +38,13 @@ function stopWorker() {
 function finish(result) {
   stopWorker();
   show(result);
+}
+
+/** A result holds only for the code that was attacked. A failure stays on the page, because the learner needs it for the repair. */
+function withdrawResult() {
+  const { ariaBusy, dataset: { outcome } } = $('#outcome');
+  if (ariaBusy === 'true' || outcome === 'kept') finish();
+  else if (outcome) markOutdated();
 }
 
 function show(result) {

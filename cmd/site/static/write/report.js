@@ -79,6 +79,12 @@ function reportFailure(story, name) {
   return [create('h2', {}, `Broken in ${story.steps.length} ${story.steps.length === 1 ? 'step' : 'steps'}: ${story.title}`)];
 }
 
+/** Says that the result on the page is about earlier code. */
+export function markOutdated() {
+  delete $('#outcome').dataset.outcome;
+  $('#result').prepend(paragraph('You have changed the code since this result. Attack again to test it.'));
+}
+
 /** Shows the result for the task with this name. Without a result, it removes the last one. */
 export function report(name, result, source) {
   stopFilm();
