@@ -68,6 +68,25 @@ test('no number of tombstones is enough', () => {
   checkStory(TASKS.list, source, result);
 });
 
+test('a wrong read is reported with its real difference', () => {
+  for (const [name, result, title, outlook] of [
+    ['count', 'right * 3', 'larry counts too many cars', 'have 2 cars too many.'],
+    ['count', 'right * 1.1', 'larry counts too many cars', 'have 0.1 cars too many.'],
+    ['count', 'right - 2', 'larry has lost 2 cars', 'have lost 2 cars.'],
+    ['list', '[...right, "A", "B"]', 'larry lists an unknown car', 'have 2 cars too many.'],
+    ['list', 'right.length < 2 ? right : []', 'larry has lost BLUE', 'have lost 2 cars.'],
+    ['last-space', 'right.map(() => "A")', 'larry has lost TAXI', 'have one car too many and have lost a car.'],
+  ]) {
+    const source = TASKS[name].answer.replace('function read(', 'function readRight(') +
+      `function read(state) { const right = readRight(state); return ${result}; }`;
+
+    const text = toText(attack(TASKS[name], source));
+
+    assert.ok(text.startsWith(title), `${name}, reading ${result}: got\n${text}\nwant the title "${title}"`);
+    assert.ok(text.endsWith(outlook), `${name}, reading ${result}: got\n${text}\nwant it to end with "${outlook}"`);
+  }
+});
+
 test('a broken law comes with its proof', () => {
   assert.equal(attack(TASKS.count, WRONG.count['the sum'][0]).proof,
     'If `a` is larry’s state after step 1, then reading `a` gives `1`, but reading `merge(a, a)` gives `2`.');

@@ -40,6 +40,18 @@ function nameEntries(entries, situations) {
 
 const hasLost = ({ got, right }) => Array.isArray(got) ? right.some(plate => !got.includes(plate)) : got < right;
 
+const cars = n => n === 1 ? 'one car' : `${n.toLocaleString('en', { maximumSignificantDigits: 12 })} cars`;
+
+/** Says how far a wrong read is off, in words that follow "has" or "have". A list can be off in both directions. */
+function tellDifference({ got, right }) {
+  const excess = (a, b) => Array.isArray(a) ? a.filter(plate => !b.includes(plate)).length : a - b;
+  const lost = excess(right, got), extra = excess(got, right);
+  const phrases = [];
+  if (extra > 0) phrases.push(`${cars(extra)} too many`);
+  if (lost > 0) phrases.push(`lost ${lost === 1 ? 'a car' : cars(lost)}`);
+  return phrases.join(' and have ');
+}
+
 /** Says what becomes of a wrong read if no car moves any more, and all nodes merge. */
 function tellOutlook(replicas, situation) {
   let settled;
@@ -53,13 +65,13 @@ function tellOutlook(replicas, situation) {
   const differ = settled.some(({ got }) => quote(got) !== quote(first.got));
   if (differ) return `Even after two more rounds of merges, the nodes differ: ${reads}.`;
   if (!first.isWrong) return 'More merges would repair this, but `read` must be right after each step.';
-  return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${hasLost(first) ? 'lost a car' : 'one car too many'}.`;
+  return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${tellDifference(first)}.`;
 }
 
 function explainCount(wrong, situations) {
   const { node, facts: { entries } } = wrong;
   return {
-    title: `${node} ${hasLost(wrong) ? 'has lost a car' : 'counts too many cars'}`,
+    title: `${node} ${hasLost(wrong) ? `has ${tellDifference(wrong)}` : 'counts too many cars'}`,
     reason: `${node} has heard of ${entries.length ? `${nameEntries(entries, situations)}, and each entry counts once` : 'no entries'}`,
   };
 }
