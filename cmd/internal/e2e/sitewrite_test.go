@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +15,15 @@ import (
 func testSiteWrite(t *testing.T, dir string) {
 	t.Run("algorithms", func(t *testing.T) { runNodeTests(t, "write.test.mjs", dir) })
 	t.Run("phone", func(t *testing.T) { testWritingOnPhone(t, dir) })
+	t.Run("without scripts", func(t *testing.T) {
+		html := readRepoFile(t, "cmd/site/static/write.html")
+		for _, id := range []string{"code", "attack", "reset"} {
+			tag := regexp.MustCompile(`<\w+ id="` + id + `"[^>]*>`).FindString(html)
+			if !strings.Contains(tag, " disabled") {
+				t.Errorf("before its scripts have loaded, write.html has #%s as %q, want it disabled", id, tag)
+			}
+		}
+	})
 	t.Run("lesson", func(t *testing.T) {
 		server, _ := serveSite(t, dir, false)
 		p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-5.html")

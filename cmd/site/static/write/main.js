@@ -116,5 +116,6 @@ reset.onclick = event => {
 };
 addEventListener('hashchange', showTask);
 showTask();
+for (const control of [editor, $('#attack'), reset]) control.disabled = false;
 $('#status')?.remove(); // an older page, from the browser's cache, has none
 navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the page only needs the network again
