@@ -84,9 +84,13 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	p.awaitText("#commands", "larry> gate 1 enter TAXIok")
 	p.send(kb.Enter)
 	p.wantStep("all three copies agree", 6)
+	p.clickRepeatedly("Cut larry’s cables", 3)
+	p.wantStep("Two cars want the last space", 8)
+	p.send(kb.PageUp)
+	p.wantStep("all three copies agree", 6)
 	p.send(kb.PageDown)
 	p.wantStep("Two cars want the last space", 8)
-	p.click("Only one")
+	p.clickRepeatedly("Only one", 2)
 	p.wantStep("Both get in", 9)
 	p.checkStoryAccessibility()
 
@@ -129,6 +133,16 @@ func testStoryOnPhone(t *testing.T, dir string) {
 		old := openAddress(t, browser, "the site", address+"/version.js")
 		evaluate[bool](old, fmt.Sprintf(`!void setTimeout(() => location.assign(%q))`, path+"#run=abc"))
 		old.await("a link to a run leads to free play", `location.pathname + location.hash === '/play.html#run=abc'`)
+	}
+}
+
+// clickRepeatedly is like click, but makes a double or a triple click.
+func (p *tab) clickRepeatedly(text string, times int) {
+	p.t.Helper()
+	p.click(text)
+	at := evaluate[[2]float64](p, `observer.target`)
+	for count := 2; count <= times; count++ {
+		p.do(chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(count)))
 	}
 }
 

@@ -112,6 +112,14 @@ function pressButton() {
   if (steps[shown]?.button || shown === 0) goForward();
 }
 
+/** A double click would press the next step's control unseen. Further clicks hurry on, but stop at a question or the end. */
+function ignoreDoubleClick(event) {
+  const isHurrying = event.detail > 2 && steps[shown]?.button;
+  if (event.detail < 2 || isHurrying) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
 const KEYS = { ArrowRight: goForward, PageDown: goForward, ArrowLeft: goBack, PageUp: goBack };
 const KEYS_WITHOUT_FOCUS = { ...KEYS, Enter: pressButton, ' ': pressButton };
 addEventListener('keydown', event => {
@@ -121,5 +129,6 @@ addEventListener('keydown', event => {
   action();
 });
 addEventListener('hashchange', showAddress);
+$('#forward').addEventListener('click', ignoreDoubleClick, { capture: true });
 $('#back').onclick = goBack;
 showAddress();
