@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -40,6 +41,7 @@ func testReplays(t *testing.T, dir string) {
 			p.await("the page shows a link", `document.querySelector('#link textarea').value`)
 			p = p.replace(browser, evaluate[string](p, `document.querySelector('#link textarea').value`))
 			p.wantDiagram("opening a link")
+			testSavingKeepsRun(p)
 			p.replayBy(`[...document.querySelectorAll('button')].find(button => button.textContent === 'Watch from the start')`)
 			p.wantDiagram("Watch from the start")
 
@@ -58,6 +60,21 @@ func testReplays(t *testing.T, dir string) {
 		p.replayBy(`document.querySelector('#resume')`)
 		p.wantDiagram("Resume the lesson")
 	})
+}
+
+// "Save the session" must leave a shared run exactly as it is. That run has let JEEP in.
+func testSavingKeepsRun(p *tab) {
+	const describeRun = `(({ isShared, state: { inputs, digest } }) => JSON.stringify({ isShared, inputs, digest }))(parking.stream)`
+	before := evaluate[string](p, describeRun)
+
+	session := evaluate[string](p, `parking.stream.story().then(reply => reply.answer)`)
+
+	if want := `track_entry "JEEP" 1`; !strings.Contains(session, want) {
+		p.t.Errorf("the saved session is\n%s\nwant it to contain %s", session, want)
+	}
+	if got := evaluate[string](p, describeRun); got != before {
+		p.t.Errorf("after saving the session, the run is %s, want %s as before", got, before)
+	}
 }
 
 func (p *tab) enterVehicle(plate string) {

@@ -2,6 +2,8 @@
 import { showProgress } from './progress.js';
 import { early, first, worker } from './started.js';
 
+const NOT_READY = { ok: false, answer: 'the nodes are not ready yet' };
+
 export class Cluster {
   isLive = true;
   now = 0; // the present of the cluster, in milliseconds since 1970
@@ -27,6 +29,7 @@ export class Cluster {
     if (!report.events) return;
     Object.assign(this, { state: report, now: report.time });
     if (report.added) this.awaited.set(report.added, this.sent.shift());
+    if (report.story) this.takeStory(report.story);
     for (const event of report.events) {
       if (event.kind === 'reply') this.awaited.get(event.number)?.(event);
       else page.add(event);
@@ -61,15 +64,22 @@ export class Cluster {
 
   /** Sends the cluster an input, and returns the reply. Only commands get a reply. */
   send(input) {
-    if (this.isOpening) return Promise.resolve({ ok: false, answer: 'the nodes are not ready yet' });
+    if (this.isOpening) return Promise.resolve(NOT_READY);
     worker.postMessage({ kind: 'input', input });
     this.isShared = false;
     return new Promise(done => this.sent.push(done));
   }
 
+  /** Returns the reply to the command "story". Any input would change the run, so a copy of the run gets this one. */
+  story() {
+    if (this.isOpening) return Promise.resolve(NOT_READY);
+    const { past } = this, input = { kind: 'command', node: this.page.controls.speaker, line: 'story', at: past.until + 1 };
+    worker.postMessage({ kind: 'story', scenario: { ...past, inputs: [...past.inputs, input] } });
+    return new Promise(done => { this.takeStory = done; });
+  }
+
   command(node, line) { return this.send({ kind: 'command', node, line }); }
   async next(slide, text) { this.send({ kind: 'next', slide, text }); }
-  story() { return this.command(this.page.controls.speaker, 'story'); }
   setSpeed(speed, wakes) { worker.postMessage({ kind: 'speed', speed, wakes, skipsGossip: this.page.history.subject.name === 'consensus' }); }
   step() { if (!this.isOpening) worker.postMessage({ kind: 'step' }); }
 }

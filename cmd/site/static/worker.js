@@ -52,6 +52,19 @@ const requests = {
     return { added: run.add(input) };
   },
 
+  /** Runs a scenario on nodes of its own, and returns the reply to its last input. It never yields, so the page's run waits. */
+  async story({ scenario }) {
+    const [, { Run }] = await imports;
+    const copy = await Run.start(await module, scenario), last = scenario.inputs.length;
+    while (!copy.failure && !copy.replies.has(last)) {
+      postMessage({ task: 'Saving the session', share: copy.now / (scenario.until + 1) });
+      const end = performance.now() + 100;
+      copy.advance(Infinity, () => performance.now() > end || copy.replies.has(last));
+      copy.events.length = 0;
+    }
+    return { story: copy.replies.get(last) ?? { ok: false, answer: copy.failure } };
+  },
+
   /** Goes to the next moment at which a message leaves or arrives. */
   step() {
     const { moves } = run;
