@@ -59,6 +59,15 @@ func testReplays(t *testing.T, dir string) {
 		evaluate[any](p, `parking.prompt.run('larry', 'track_entry BUS 1')`)
 		p.replayBy(`document.querySelector('#resume')`)
 		p.wantDiagram("Resume the lesson")
+
+		p.await("the slide waits", `parking.show.canPlay && parking.show.shown === parking.show.slide`)
+		shown := evaluate[int](p, `parking.show.slide.shown`)
+		place := fmt.Sprintf(`!parking.companion.isChecking && parking.show.slide.shown === %d && parking.show.canPlay`, shown)
+		p = p.replace(browser, home+"lesson-1.html")
+		p.awaitText("#note p", "started this lesson before")
+		p.reload() // opening the lesson must not have replaced the place
+		p.click("Continue where I left off")
+		p.await("the new tab is at the old place, without the offer", place+` && document.querySelector('#note').hidden`)
 	})
 }
 

@@ -18,7 +18,7 @@ const WARNINGS = {
  */
 
 /** @type {(key: string) => string | null} */
-function read(key) {
+export function read(key) {
   try {
     return localStorage.getItem(key);
   } catch {
@@ -27,7 +27,7 @@ function read(key) {
 }
 
 /** @type {(key: string, text: string | null) => boolean} Stores a text, or removes it if it's null. Reports whether that worked. */
-function write(key, text) {
+export function write(key, text) {
   try {
     if (text === null) localStorage.removeItem(key);
     else localStorage.setItem(key, text);
