@@ -168,11 +168,11 @@ func testServerSettings(t *testing.T, dir string) {
 	for _, c := range []struct {
 		name  string
 		fault hostFault
-		want  string // empty if the page must work
+		want  string // empty if the page must work; KEYWORD stands for what the page needs in script-src
 	}{
 		{"the manual's policy", policy(manual), ""},
 		{"styles on another host", redirectStyles, ""},
-		{"no eval", policy("default-src 'self'"), `Content-Security-Policy.*'unsafe-eval'`},
+		{"no eval", policy("default-src 'self'"), `Content-Security-Policy.*add 'KEYWORD'`},
 		{"no workers", policy("worker-src 'none'"), `Content-Security-Policy.*worker-src`},
 		{"no origin", policy("sandbox allow-scripts"), `allow-same-origin`},
 		{"scripts as text", addHeader(".js", "Content-Type", "text/plain"), `as text/plain.*text/javascript`},
@@ -182,14 +182,19 @@ func testServerSettings(t *testing.T, dir string) {
 			t.Run(c.name+"/"+kind.name, func(t *testing.T) {
 				host := startClassHost(t, dir)
 				host.setFault(c.fault)
+				keyword := "wasm-unsafe-eval"
+				if kind == writePage {
+					keyword = "unsafe-eval" // for the student's code
+				}
+				want := strings.Replace(c.want, "KEYWORD", keyword, 1)
 
 				said := openAddress(t, browser, "the site", host.plain+kind.file).awaitOutcome(kind)
 
 				if c.want == "" && said != "" {
 					t.Errorf("the page says %q, want it to work", said)
 				}
-				if !regexp.MustCompile(c.want).MatchString(said) {
-					t.Errorf("the page says %q, want a match for %q", said, c.want)
+				if !regexp.MustCompile(want).MatchString(said) {
+					t.Errorf("the page says %q, want a match for %q", said, want)
 				}
 				if strings.Contains(strings.ToLower(said), "reload") {
 					t.Errorf("the page says %q, want no advice to reload", said)

@@ -20,7 +20,7 @@ async function checkBrowser() {
   }
   await WebAssembly.compile(EMPTY_MODULE).catch(() => {
     throw withAdvice('its Content-Security-Policy forbids WebAssembly',
-      "Ask whoever published the site to add 'unsafe-eval' to script-src.");
+      "Ask whoever published the site to add 'wasm-unsafe-eval' to script-src.");
   });
 }
 
