@@ -23,6 +23,12 @@ func testReplays(t *testing.T, dir string) {
 			p.click("Go back…")
 			p.replayBy(`document.querySelector('#moments li button')`)
 			p.wantDiagram("Go back")
+			if ledger == "crdt" {
+				p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => history.back())`) })
+				p.await("the browser's Back button brings the run back", `parking.stream.state.inputs.length === 1`)
+				p.click("Go back…")
+				p.replayBy(`document.querySelector('#moments li button')`)
+			}
 			p.enterVehicle("CAB")
 			p.enterVehicle("JEEP")
 			p.wantDiagram("a vehicle that follows Go back")

@@ -12,6 +12,7 @@ export function listMoments(page) {
     textContent: text,
     onclick() {
       $('#moments').hidePopover();
+      page.visit.keepRun();
       page.stream.open(scenario);
     },
   });

@@ -35,10 +35,19 @@ export class Visit {
   }
 
   /** Adds an entry to the history for the next run, so that Back returns to the present one. */
+  keepRun() {
+    this.save();
+    const depth = (history.state?.depth ?? 0) + 1; // entries since the start of the branch
+    history.pushState({ ...history.state, depth }, '', location.pathname + location.search);
+  }
+
+  /** Like keepRun, but leaveBranch returns to the present run, however many entries follow it. */
   branch() {
     this.save();
     history.pushState({ isBranch: true }, '', location.pathname + location.search);
   }
+
+  leaveBranch() { history.go(-1 - (history.state.depth ?? 0)); }
 
   get isBranch() { return !!history.state?.isBranch; }
 }
