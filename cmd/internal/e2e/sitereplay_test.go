@@ -74,6 +74,13 @@ func testReplays(t *testing.T, dir string) {
 		p.reload() // opening the lesson must not have replaced the place
 		p.click("Continue where I left off")
 		p.await("the new tab is at the old place, without the offer", place+` && document.querySelector('#note').hidden`)
+
+		p.replayBy(`document.querySelector('#check')`)
+		evaluate[any](p, `parking.prompt.run('larry', 'read')`)
+		p.click("Go back…")
+		p.replayBy(`document.querySelector('#moments li button')`)
+		p.leaveBy(func() { p.click("Resume the lesson") })
+		p.await("after going back in a check, the lesson resumes at its place", place)
 	})
 }
 

@@ -53,7 +53,7 @@ export class Lesson {
       const inputs = past.inputs.filter(input => input.kind === 'next'), last = inputs.pop();
       page.goOnFrom({ ...past, inputs, until: last ? last.at - 1 : 0 });
     } else if (this.draft.unsaved.size) page.goOnFrom(this.interrupted ?? newScenario()); // going back would reload the page
-    else if (page.visit.isBranch) history.back();
+    else if (page.visit.isBranch) page.visit.leaveBranch();
     else page.goOnFrom(newScenario()); // a link has led to the check
   }
 
