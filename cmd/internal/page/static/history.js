@@ -157,6 +157,7 @@ export class History {
     }
     for (const n of event.nodes ?? []) {
       const node = this.addNode(n.name), vehicles = event.lots?.[n.digest] ?? [], content = n.content ?? n.digest;
+      if (event.part && n.state === 'up') this.recover(n.name, event.at, x);
       if (n.started) node.began = Math.min(node.began, n.started);
       for (const vehicle of vehicles) this.learn({ ...vehicle, what: 'entry', supersedes: [] }, vehicle.node, vehicle.at);
       node.replaceVehicles(x, vehicles);
@@ -171,6 +172,12 @@ export class History {
     if (isGap) this.headlines.add(x, 4, 'gap', {});
     else if (!event.part && this.running().length) this.headlines.add(x, 0, 'beginning', {});
     this.compare(event.at, x);
+  }
+
+  /** Ends a node's silence or pause. Its snapshot can overtake the event that says so, which would then not be news. */
+  recover(node, at, x) {
+    const turn = { silent: 'heard', paused: 'resumed' }[this.lives.findLast(life => life.node === node)?.turn];
+    if (turn) this.life({ node, turn, at }, x);
   }
 
   /** Ends the faults that a snapshot lacks, and adds its new ones. A part of a snapshot ends nothing. */
