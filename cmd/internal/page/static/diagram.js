@@ -45,8 +45,10 @@ export class Diagram {
     c.textBaseline = 'middle';
     const cuts = findCuts(this);
     let arrowLabels;
-    this.clipped(view.left, view.width, () => drawCuts(this, cuts));
-    drawSlowLinks(this, cuts);
+    this.clipped(view.left, view.width, () => {
+      drawCuts(this, cuts);
+      drawSlowLinks(this, cuts);
+    });
     this.clipped(view.left, view.right, () => {
       if (this.history.subject.showsLots) this.drawAgreements();
       else this.drawDurations();
