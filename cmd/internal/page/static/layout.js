@@ -11,6 +11,7 @@ const DENSITIES = [
 const CUT_GAP = 26; // the least gap that has room for a cut of the network
 const MOST_ROWS = 24; // if there are more nodes, nodes with the same state share a row
 const SHARED_HEIGHT = 160; // shared rows are not higher, so that a single row keeps its height when a second one comes
+const SAME_HEAL = 10; // milliseconds; one heal reports the ends of its cuts one after the other
 
 export class Layout {
   constructor(history) { this.history = history; }
@@ -26,7 +27,7 @@ export class Layout {
     if (this.history.lastSlide?.subject === 'consensus' && names.length === 3) names.unshift(names.pop());
     const groups = this.sides(names, faults).map(side => isShared ? this.share(side, position) : side.map(name => ({ members: [name] })));
     while (groups.flat().length > MOST_ROWS && mixSmallest(groups));
-    const rows = groups.flat(), bands = faults.map(fault => findBands(rows, fault));
+    const rows = groups.flat(), bands = faults.map(fault => findBands(rows, fault, this.history.allFaults));
     return rows.map((row, i) => {
       const [name] = row.members;
       return { ...row, name, isShared, isUp: isUp(this.history.node(name).at(position)), isCutOff: bands.some(links => links.has(i)) };
@@ -36,7 +37,8 @@ export class Layout {
   /** Returns the cuts in force, or else the last ones that the diagram shows, so that the rows do not move when a cut ends. */
   cuts(first, position) {
     const visible = this.history.allFaults.filter(fault => fault.cut.size && fault.from <= position && fault.to > first), end = Math.max(...visible.map(fault => fault.to));
-    return visible.filter(fault => fault.to > position || end <= position && fault.to === end);
+    const { scale } = this.history;
+    return visible.filter(fault => fault.to > position || scale.time(end) - scale.time(fault.to) < SAME_HEAL);
   }
 
   /** Groups the nodes by the sides of the cut network. A node that was dead before the cut stays below its neighbour. */
@@ -66,16 +68,22 @@ export class Layout {
 
 /**
  * Returns the links of a fault, by the index of the row above which their band lies. A link between distant rows shares a band
- * that lies between them, or gets one above its lower row.
+ * that lies between them, or gets one above its lower row. Faults that overlap in time share their bands, and those that last
+ * longest choose first.
  */
-export function findBands(rows, fault) {
-  const key = rows.map(row => row.members).join(';');
+export function findBands(rows, fault, allFaults) {
+  if (!fault.cut.size) return new Map();
+  const overlaps = other => other.from < fault.to && fault.from < other.to;
+  const faults = allFaults.filter(other => other === fault || overlaps(other)).sort((a, b) => b.to - a.to);
+  const key = [...rows.map(row => row.members), ...faults.map(other => other.to)].join(';');
   if (fault.bands?.key === key) return fault.bands.links; // a large partition has thousands of links
-  const rowOf = new Map(rows.flatMap((row, i) => row.members.map(name => [name, i]))), links = new Map();
-  const spans = [...fault.cut].map(link => [link, ...link.split('>').map(name => rowOf.get(name)).sort((a, b) => a - b)]);
+  const rowOf = new Map(rows.flatMap((row, i) => row.members.map(name => [name, i]))), links = new Map(), bands = new Set();
+  const cut = new Set(faults.flatMap(other => [...other.cut]));
+  const spans = [...cut].map(link => [link, ...link.split('>').map(name => rowOf.get(name)).sort((a, b) => a - b)]);
   for (const [link, top, bottom] of spans.filter(([, a, b]) => a < b).sort(([, a, b], [, c, d]) => b - a - (d - c))) {
-    const below = [...links.keys()].find(i => top < i && i <= bottom) ?? bottom;
-    (links.get(below) ?? links.set(below, []).get(below)).push(link);
+    const below = [...bands].find(i => top < i && i <= bottom) ?? bottom;
+    bands.add(below);
+    if (fault.cut.has(link)) (links.get(below) ?? links.set(below, []).get(below)).push(link);
   }
   fault.bands = { key, links };
   return links;

@@ -10,7 +10,7 @@ const MOST_ARROWS = 600; // if there are more, the diagram leaves out those that
 export function findCuts(diagram) {
   const { view } = diagram, { rows, position } = view, cuts = [];
   for (const { period: fault, start, left, right } of diagram.periods(diagram.history.allFaults)) {
-    for (const [i, links] of findBands(rows, fault)) {
+    for (const [i, links] of findBands(rows, fault, diagram.history.allFaults)) {
       const above = rows[i - 1], below = rows[i], isNow = fault.to > position;
       const top = above.top + above.height + 3, bottom = below.top - 3;
       cuts.push({ fault, isNow, links, top, bottom, start, left, right: isNow ? view.width : right });
