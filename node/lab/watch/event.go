@@ -201,6 +201,9 @@ type faultLink struct {
 	To    string  `json:"to"`
 	Both  bool    `json:"both,omitempty"`  // the opposite direction has the same effect
 	Delay float64 `json:"delay,omitempty"` // in milliseconds
+
+	Drop       float64 `json:"drop,omitempty"`       // probability of packet loss, from 0 to 1
+	DropPushes bool    `json:"dropPushes,omitempty"` // To discards the changes that From pushes
 }
 
 // encode returns e as newline-terminated JSON.

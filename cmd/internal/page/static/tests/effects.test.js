@@ -1,5 +1,5 @@
 import test from 'node:test';
-import { isSlow, summarizeDelays } from '../slowlinks.js';
+import { SLOW, isSlow, summarize } from '../slowlinks.js';
 import { Cluster, equal } from './cluster.js';
 
 test('effects: a link is slow if the fault delays it, whatever the description says', () => {
@@ -29,9 +29,9 @@ test('effects: several links with the same delay share one label', () => {
   const ab = { from: 'a', to: 'b', both: true, delay: 40 }, ac = { from: 'a', to: 'c', delay: 40 };
   const bc = { ...ab, from: 'b', to: 'c' };
 
-  equal(summarizeDelays([ab, ac, bc]), '5 links +40ms', 'the summary of equal delays');
-  equal(summarizeDelays([ab, ac]), undefined, 'the summary of two links');
-  equal(summarizeDelays([ab, ac, { ...bc, delay: 5 }]), undefined, 'the summary of different delays');
+  equal(summarize([ab, ac, bc], SLOW), '5 links +40ms', 'the summary of equal delays');
+  equal(summarize([ab, ac], SLOW), undefined, 'the summary of two links');
+  equal(summarize([ab, ac, { ...bc, delay: 5 }], SLOW), undefined, 'the summary of different delays');
 });
 
 test('effects: a snapshot can end a part of a delay', () => {
