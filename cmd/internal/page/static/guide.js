@@ -119,6 +119,10 @@ const SIGNS = [
     pen.line(0, 22, WIDTH, 22, { colour: pen.theme.warn, width: 4, dash: [2, 5] });
   }, 'A link is slow.'],
   [pen => {
+    drawNodes(pen);
+    pen.line(0, 22, WIDTH, 22, { colour: pen.theme.bad, width: 4, dash: [12, 16] });
+  }, 'A link is lossy: it drops some messages.'],
+  [pen => {
     pen.line(0, 22, 50, 22, { colour: pen.content(OLD), width: 5 });
     pen.cross(50, 22, 9, 6);
     pen.text('died', 70, 22, { size: 18, weight: 650, colour: pen.theme.bad });
