@@ -249,8 +249,13 @@ func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 	})
 }
 
+// ErrHealed reports that the reader ended a fault in the middle of a lesson.
+var ErrHealed = errors.New("a fault of the lesson was healed")
+
 func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
 	switch {
+	case errors.Is(err, ErrHealed):
+		return "A fault was healed, but the lesson needs it. The lesson can't continue."
 	case errors.Is(err, session.ErrCastChanged):
 		return repl.Plain(err) + ". The lesson can't continue."
 	case isAborted && p.script.IsLesson && !errors.Is(err, context.Canceled):

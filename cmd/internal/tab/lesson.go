@@ -4,13 +4,21 @@ import (
 	"context"
 
 	"parking/cmd/internal/session"
+	"parking/cmd/internal/slides"
+	"parking/node/lab/fault"
+	"parking/repl"
 )
 
 // startLesson returns once the lesson has skipped ahead to [Setup.Slide]. The rest plays at the reader's pace.
 func (t *Tab) startLesson(ctx context.Context, options session.Options) {
 	skipping, arrive := context.WithCancel(ctx)
 	shown := 0
+	faults := lessonFaults{nodes: t.nodes, needed: make(map[linkEffect]bool)}
 	options.Show = func(ctx context.Context, c session.Scene) error {
+		if err := faults.check(c); err != nil {
+			return err
+		}
+		defer faults.beginStep(c) // once Show has returned, or the reader's own faults would count
 		if c.Waits() {
 			shown++
 		}
@@ -26,4 +34,56 @@ func (t *Tab) startLesson(ctx context.Context, options session.Options) {
 		t.slides.Finish(report, len(t.nodes.Running()) > 0, "")
 	})
 	<-skipping.Done()
+}
+
+type linkEffect struct {
+	fault.Link
+	fault.Effect
+}
+
+// lessonFaults notices when the reader ends a fault that the lesson injected. In a tab, even a pause is a link fault.
+type lessonFaults struct {
+	nodes  *nodes
+	needed map[linkEffect]bool // injected by the lesson since its last heal
+	before map[linkEffect]bool // in force when the current step began; nil between steps
+}
+
+func (f *lessonFaults) beginStep(c session.Scene) {
+	switch repl.Parse(c.Command).Name() {
+	case "":
+	case "heal", "resume":
+		clear(f.needed)
+	default:
+		f.before = f.inForce()
+	}
+}
+
+// check returns an error if c is text that counts on a fault that has ended. Steps still play, so it is harmless to heal
+// just before the lesson would.
+func (f *lessonFaults) check(c session.Scene) error {
+	now := f.inForce()
+	for l := range now {
+		if f.before != nil && !f.before[l] {
+			f.needed[l] = true
+		}
+	}
+	f.before = nil
+	for l := range f.needed {
+		if c.IsText() && !now[l] {
+			return slides.ErrHealed
+		}
+	}
+	return nil
+}
+
+func (f *lessonFaults) inForce() map[linkEffect]bool {
+	all := make(map[linkEffect]bool)
+	for _, p := range f.nodes.filter((*process).isRunning) {
+		for _, active := range p.node.Tracer().Faults() {
+			for link, effect := range active.Links {
+				all[linkEffect{link, effect}] = true
+			}
+		}
+	}
+	return all
 }
