@@ -2,10 +2,13 @@ package watch
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"parking/lot"
+	"parking/node/event/news"
 )
 
 // When the hub's own process resumes, its ticker may fire before it has read what the other nodes sent meanwhile.
@@ -38,4 +41,23 @@ func TestHubKeepsTimesAcrossOwnPause(t *testing.T) {
 	if got.At != millis(paused) {
 		t.Errorf("an event from the start of the pause was moved by %.0f ms, want 0", got.At-millis(paused))
 	}
+}
+
+// A hub that is running knows that its own node has resumed, even if nobody reports it. That says nothing about other nodes.
+func TestHubEndsOwnPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pauser := newTestNode("larry")
+		larry, _ := pauser.source()
+		gary, _ := newTestNode("gary").source()
+		moe, _ := newTestNode("moe").source()
+		h := newTestHub(t, larry, gary, moe)
+		h.next()
+
+		pauser.emit(news.FaultChanged{Transition: news.Injected, ID: 1, Pauses: "gary"})
+		pauser.emit(news.FaultChanged{Transition: news.Injected, ID: 2, Pauses: "moe"})
+
+		if got, want := lives(h.next()), []string{"gary paused", "moe paused", "moe resumed"}; !slices.Equal(got, want) {
+			t.Errorf("pausing gary and moe, which has the hub: got %q, want %q", got, want)
+		}
+	})
 }
