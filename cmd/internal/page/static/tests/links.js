@@ -17,7 +17,7 @@ export function inject(fields) {
 
 /** Ends all faults, one shortly after the other, as "heal" does. */
 export function heal() {
-  [...page.history.faults.keys()].forEach((id, i) => cluster.add({ kind: 'fault', id, on: false, after: i ? .1 : 1000 }));
+  [...page.history.faults.keys()].forEach((id, i) => cluster.add({ kind: 'fault', id, on: false, after: i ? 20 : 1000 }));
 }
 
 /** Draws the present, and returns the diagram's labels. */
