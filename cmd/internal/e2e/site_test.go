@@ -272,8 +272,10 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.click("Play")
 	p.await("the first message brings gary the change", passedOn+`.from === 'larry'`)
 	p.wantClean()
-	p.click("Cut larry off")
+	p.clickRepeatedly("Cut larry off", 2)
 	p.awaitText("#last", "partitioned")
+	p.await("the double click has sent one command", `!parking.stream.sent.length &&
+		parking.stream.state.inputs.findIndex(input => input.line?.startsWith('partition')) === parking.stream.state.inputs.length - 1`)
 	p.reload()
 	p.await("a reload keeps the run", `observer.node('gary').vehicles.length === 1 && parking.history.faults.size === 1`)
 

@@ -15,7 +15,7 @@ export class Suggestion {
     setText($('#compare'), `Compare with ${name}`);
     $('#headline').append($('#greeting'));
     $('#note').after($('#suggestion'));
-    $('#suggestion .primary').onclick = () => this.follow(this.advice);
+    $('#suggestion .primary').onclick = ({ detail }) => { if (detail < 2) this.follow(this.advice); }; // a double click counts once
     $('#comparison').addEventListener('toggle', () => {
       this.hasCompared = page.isDirty = true;
       history.replaceState({ ...history.state, hasCompared: true }, '');
