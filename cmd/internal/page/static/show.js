@@ -79,7 +79,7 @@ export class Show {
   }
 
   get isLive() { return this.page.mode === 'live' || this.isAtMoment; }
-  get canPlay() { return this.isLive && this.slide.waits && this.slide !== this.played; }
+  get canPlay() { return this.isLive && !this.page.stream.isOpening && this.slide.waits && this.slide !== this.played; }
   get isAsking() { return this.isLive && !!this.slide.choices; }
 
   /** Stops the live picture at the moment that the latest slide explains, once it has got there. */

@@ -119,3 +119,16 @@ test('show: viewers scroll through a long text only once, and the last slide has
   show({ number: 23, outcome: 'The session is over.', failures: 2 });
   equal([text('outcome'), $('#show .forward').hidden], ['2 of 3 steps failed. The session is over.', true], 'the end');
 });
+
+test('show: PageDown during a replay does not use up the slide', async () => {
+  sent.length = 0;
+  page.stream.isOpening = true;
+  show({ number: 100, shown: 100, text: '<p>Last</p>', node: 'larry', command: 'read', waits: true });
+
+  await press('PageDown');
+  equal(sent, [], 'the requests during the replay');
+
+  page.stream.isOpening = false;
+  await press('PageDown');
+  equal(sent.splice(0), [{ slide: 100, text: '' }], 'the requests after the replay');
+});
