@@ -53,6 +53,7 @@ const recordSuffix = ".page"
 // wired up.
 type pageKeeper struct {
 	dir       string           // the runtime directory
+	started   time.Time        // when this node started
 	id        func() rundir.ID // this node's current ID
 	newServer func(l net.Listener, key string) *PageServer
 	log       *slog.Logger
@@ -178,6 +179,9 @@ func (k *pageKeeper) takeOver(ctx context.Context) {
 			continue // unlike records, scan doesn't lock the directory
 		}
 		for port, r := range k.records() {
+			if r.touched.Before(k.started) {
+				continue // the user may have restarted the page's node to give up this address
+			}
 			l, err := listenTCP(port)
 			if err != nil {
 				continue // the owner is still running, or another node won

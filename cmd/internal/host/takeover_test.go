@@ -54,7 +54,7 @@ func (t keeperTest) start(name, cluster string) (k *pageKeeper, end func()) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = r.Release() })
-	return &pageKeeper{t.dir, func() rundir.ID { return id }, func(l net.Listener, key string) *PageServer {
+	return &pageKeeper{t.dir, time.Now(), func() rundir.ID { return id }, func(l net.Listener, key string) *PageServer {
 		c := pageCluster{hub: &watch.Hub{Sources: func() []watch.Source { return nil }, Log: slog.New(slog.DiscardHandler)}}
 		return newPageServer(l, netip.Addr{}, c, page.Info{Node: name}, key)
 	}, slog.New(slog.DiscardHandler)}, func() { _ = r.Release() }
@@ -90,6 +90,14 @@ func (t keeperTest) run(f func(context.Context)) (stop func()) {
 	}()
 	stop = func() { cancel(); <-done }
 	t.Cleanup(stop)
+	return stop
+}
+
+// runTakeOver runs k.takeOver, and returns once k would take over the page at port, whose node must still be running.
+func (t keeperTest) runTakeOver(k *pageKeeper, port netip.AddrPort) (stop func()) {
+	t.Helper()
+	stop = t.run(k.takeOver)
+	testkit.Await(t, "the record is younger than the node", func() bool { return k.records()[port].touched.After(k.started) })
 	return stop
 }
 
@@ -137,14 +145,9 @@ func TestPageMovesOn(t *testing.T) {
 		// Start these nodes before larry exits. A page record counts as stale unless some running node started before
 		// its last update.
 		other, end := k.start(name, "parking")
-		stopOther := k.run(other.takeOver)
+		stopOther := k.runTakeOver(other, port)
 		stops[name] = func() { stopOther(); end() }
 	}
-	begin := time.Now()
-	testkit.Await(k, "a browser shows the page while the others run", func() bool {
-		r, err := readRecord(larry.path(port))
-		return err == nil && r.touched.After(begin)
-	})
 	stop()
 	endLarry()
 	for len(stops) > 0 {
@@ -194,14 +197,36 @@ func TestTicketsMoveWithPage(t *testing.T) {
 		return answer.StatusCode
 	}
 	testkit.Await(k, "the record has the ticket", func() bool { r, _ := readRecord(larry.path(port)); return len(r.Tickets) == 1 })
-	testkit.Await(k, "the record is younger than gary", func() bool { return os.Chtimes(larry.path(port), time.Now(), time.Now()) == nil })
+	k.runTakeOver(gary, port)
 	stop()
 	endLarry()
-	k.run(gary.takeOver)
 	testkit.Await(k, "gary serves the page", func() bool { return k.serverAt(port) == "gary" })
 	info := "http://" + port.String() + "/ui/info"
 	if got := []int{status(info), status(ticket), status(info)}; !slices.Equal(got, []int{200, 410, 403}) {
 		t.Errorf("the pass, the ticket and the pass again get %v", got)
+	}
+}
+
+// A user may restart a node to move its page off the network. The new process must not reopen the old address.
+func TestNewNodeIgnoresEarlierOrphan(t *testing.T) {
+	k := newKeeperTest(t)
+	k.start("gary", "parking") // runs without a page, so the record isn't stale
+	larry, endLarry := k.start("larry", "parking")
+	old, stop := k.serve(larry)
+	testkit.Await(k, "there is a record", func() bool { return larry.records()[portOf(old)].touched.After(larry.started) })
+	stop()
+	endLarry()
+	larry, _ = k.start("larry", "parking")
+	harry, endHarry := k.start("harry", "parking")
+	later, stop := k.serve(harry)
+	k.runTakeOver(larry, portOf(later))
+
+	stop()
+	endHarry()
+	testkit.Await(k, "larry has taken over harry's page", func() bool { return k.serverAt(portOf(later)) == "larry" })
+
+	if got := k.serverAt(portOf(old)); got != "" {
+		t.Errorf("after larry restarted, %q serves its old address, want nobody", got)
 	}
 }
 

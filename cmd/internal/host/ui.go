@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"net"
 	"net/netip"
+	"time"
 
 	"parking/cmd/internal/page"
 	"parking/repl/settings"
@@ -49,8 +50,9 @@ func (h *Node) listenPage(ctx context.Context) error {
 	}
 	info := page.Info{Node: h.Name(), Version: h.Version, Faults: h.CheckFaults() == nil}
 	h.pages = &pageKeeper{
-		dir: h.directory.path,
-		id:  h.directory.id,
+		dir:     h.directory.path,
+		started: time.Now(),
+		id:      h.directory.id,
 		newServer: func(l net.Listener, key string) *PageServer {
 			p := newPageServer(l, h.Address.ip, h.Internals, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
 			p.CanRestart = h.isInLab
