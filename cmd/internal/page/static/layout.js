@@ -11,7 +11,7 @@ const DENSITIES = [
 const CUT_GAP = 26; // the least gap that has room for a cut of the network
 const MOST_ROWS = 24; // if there are more nodes, nodes with the same state share a row
 const SHARED_HEIGHT = 160; // shared rows are not higher, so that a single row keeps its height when a second one comes
-const SAME_HEAL = 100; // milliseconds; one heal reports the ends of its cuts one after the other
+export const SAME_HEAL = 100; // milliseconds; one heal reports the ends of its cuts one after the other
 
 export class Layout {
   constructor(history) { this.history = history; }

@@ -1,5 +1,5 @@
 // Messages between the nodes, and the cuts of the network that stop them.
-import { findBands } from './layout.js';
+import { SAME_HEAL, findBands } from './layout.js';
 import { FADE } from './pen.js';
 import { isSlow } from './slowlinks.js';
 import { firstFrom } from './timescale.js';
@@ -19,7 +19,7 @@ export function findCuts(diagram) {
   return cuts;
 }
 
-export function drawCuts({ pen, view, labels, targets }, cuts) {
+export function drawCuts({ history, pen, view, labels, targets }, cuts) {
   const { theme } = view;
   for (const { fault, top, bottom, left, right } of cuts) {
     targets.addArea('fault', fault, left, top, right, bottom);
@@ -27,9 +27,11 @@ export function drawCuts({ pen, view, labels, targets }, cuts) {
     pen.hatch(left, top, right, bottom, { colour: theme.bad, width: 1.5, step: 8 });
     pen.c.globalAlpha = 1;
   }
+  const end = cut => history.scale.time(cut.fault.to);
+  const endTogether = (a, b) => a.isNow === b.isNow && (a.isNow || Math.abs(end(a) - end(b)) < SAME_HEAL);
   for (const cut of cuts) {
-    const { isNow, top, bottom, start, right } = cut, together = isNow ? cuts.filter(c => c.isNow && c.top === top) : [cut];
-    if (bottom - top < 18 || together[0] !== cut) continue;
+    const { isNow, top, bottom, start, right } = cut, together = cuts.filter(c => c.top === top && endTogether(c, cut));
+    if (bottom - top < 18 || together.at(-1) !== cut) continue; // all of them are in force from the last one's start
     const y = (top + bottom) / 2 + 1, style = { size: 17, weight: 650, colour: theme.bad };
     const [long, short] = describeBand(together, view.rows);
     const text = isNow && [long, short].find(words => pen.textWidth(words, 17, 650) < view.width - view.lotLeft);

@@ -27,9 +27,11 @@ for (const [name, others, want] of [
     equal(picture(), want, 'the bands');
     equal(labels, ['the network is cut here'], 'their labels');
 
+    cluster.add({ kind: 'command', node: 'larry', line: 'status', ok: true, after: 60_000 });
     heal();
-    draw();
+    const healed = draw().filter(text => /cut|↔/.test(text));
 
+    equal(healed, ['cut'], 'the labels after the heal');
     equal(picture(), want, 'the bands after the heal');
   });
 }
