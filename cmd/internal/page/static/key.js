@@ -13,8 +13,14 @@ export function saveKey() {
     localStorage.setItem(NAME, unsaved);
     unsaved = null;
   } catch {
-    // The page works until it is reloaded.
+    // The page works until the viewer reloads it.
   }
+}
+
+/** Loads the page again. A key that only this document holds travels in the address. */
+export function reloadWithKey() {
+  if (unsaved) history.replaceState(null, '', '#key=' + unsaved);
+  location.reload();
 }
 
 function currentKey() {

@@ -9,7 +9,7 @@ if (info) {
   saveKey();
   globalThis.parking = new Page(info, page => new Server(page)); // global for tests
 } else if (reply?.status === 401) {
-  $('#headline h1').textContent = 'This page needs a key. Open the full address that "parking ui" prints.';
+  $('#headline h1').textContent = 'This page needs a key. Run "parking ui", or open the full address that parking printed.';
 } else if (reply?.status === 403) {
   $('#headline h1').textContent = 'You were logged out because your one-time link was reused. Open the address that parking printed.';
 } else {

@@ -23,7 +23,10 @@ export class Prompt {
     $('#answer button').onclick = () => $('#answer').hidePopover();
   }
 
-  /** Runs several pasted lines in turn, which the field would join into one. Like a script, they stop at the first failure. */
+  /**
+   * Runs several pasted lines in turn, which the field would join into one. Like a script, they stop at the first failure. They
+   * also stop at a session's next step, or the session would repeat the rest.
+   */
   async paste(event) {
     const { value, selectionStart, selectionEnd } = this.input, pasted = event.clipboardData.getData('text/plain');
     if (!LINE_BREAK.test(pasted.trim())) return;
@@ -32,12 +35,14 @@ export class Prompt {
     const text = value.slice(0, selectionStart) + pasted + value.slice(selectionEnd);
     const lines = text.split(LINE_BREAK).map(line => line.trim()).filter(line => line && !line.startsWith('#'));
     const earlier = [];
-    while (lines.length && earlier.at(-1)?.ok !== false) {
-      earlier.push(await this.run(this.page.controls.speaker, lines.shift(), { isTyped: true, earlier: [...earlier] }));
+    while (lines.length) {
+      const node = this.page.controls.speaker, line = lines.shift();
+      const command = await this.run(node, line, { isTyped: true, earlier: [...earlier] });
+      earlier.push(command);
+      if (command?.ok || !lines.length) continue;
+      const why = command ? `error: ${command.answer.trim()}` : 'The session is playing this step. Press Next for the following ones.';
+      return this.open({ node, line, answer: `${why}\n\nThese lines were not run:\n${lines.join('\n')}`, isProse: true });
     }
-    if (!lines.length) return;
-    const { node, line, answer } = earlier.at(-1);
-    this.open({ node, line, answer: `error: ${answer.trim()}\n\nThese lines were not run:\n${lines.join('\n')}`, isProse: true });
   }
 
   /** Returns the command with its reply, or nothing if the session has played it. earlier has the commands pasted before it. */

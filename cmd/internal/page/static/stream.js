@@ -1,5 +1,5 @@
 import { readEvents } from './events.js';
-import { fetchWithKey } from './key.js';
+import { fetchWithKey, reloadWithKey } from './key.js';
 
 const QUIET = 3000; // milliseconds without a message, after which the connection is dead: the server sends one at least each second
 const PATIENCE = 1500; // milliseconds that the server has for an answer
@@ -123,7 +123,7 @@ export class Stream {
     const info = await reply.json().catch(() => this.info); // the connection can break within the answer
     if (info.session !== this.info.session) { // this page must not mix two clusters
       this.isResting = true;
-      location.reload();
+      reloadWithKey();
       return '';
     }
     Object.assign(this.info, info); // another node can serve the page now

@@ -276,7 +276,7 @@ Object.assign(globalThis, {
   },
   fetch: async (path, options) => browser.answers[path.split('?')[0]](options, path),
   location: { pathname: '/ui/', hash: '#key=KEY', reload: () => browser.reloads++ },
-  history: { replaceState() { location.hash = ''; } },
+  history: { replaceState(state, title, address) { location.hash = new URL(address, 'http://127.0.0.1').hash; } },
   localStorage: { getItem: name => browser.stored.get(name) ?? null, setItem: (name, value) => browser.stored.set(name, value) },
 });
 Date.now = performance.now = () => browser.now;

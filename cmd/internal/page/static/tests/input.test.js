@@ -89,6 +89,19 @@ test('input: one pasted line waits for Enter', () => {
   equal([lines, !!defaultPrevented], [[], false], 'the lines sent, and whether the page took the paste from the field');
 });
 
+test('input: pasted lines stop at the step that a session is about to play', async t => {
+  const lines = recordLines(), play = t.mock.method(page.show, 'play', async () => {});
+  t.mock.method(page.show, 'awaits', (node, line) => line === 'heal');
+
+  paste('read\nheal\nspaces');
+  await browser.settle();
+
+  equal([lines, play.mock.callCount()], [['read'], 1], 'the lines sent, and the steps played');
+  const want = 'The session is playing this step. Press Next for the following ones.\n\nThese lines were not run:\nspaces';
+  equal($('#answer').isOpen && $('#answer pre').textContent, want, 'the panel');
+  $('#answer').hidePopover();
+});
+
 test('input: Tab stays inside the open help', () => {
   const leaves = () => !document.activeElement.dispatch('keydown', { key: 'Tab' }).defaultPrevented;
 

@@ -7,9 +7,9 @@ let loads = 0;
 /** Loads key.js as a new document with this fragment would. sent returns the Authorization header of a request. */
 async function load(hash) {
   location.hash = hash;
-  const { fetchWithKey, saveKey } = await import(`../key.js?load=${++loads}`);
+  const { fetchWithKey, ...functions } = await import(`../key.js?load=${++loads}`);
   browser.answers.info = ({ headers }) => reply(headers.Authorization);
-  return { saveKey, sent: async () => (await fetchWithKey('info')).text() };
+  return { ...functions, sent: async () => (await fetchWithKey('info')).text() };
 }
 
 test('key: the key leaves the address bar, and reaches other tabs once it has been accepted', async () => {
@@ -33,5 +33,7 @@ test('key: without storage, the key stays in memory', async () => {
   page.saveKey();
 
   equal(await page.sent(), 'Bearer KEY', 'the header');
-  equal(await (await load('')).sent(), 'Bearer ', 'the header after a reload');
+  page.reloadWithKey();
+  equal(await (await load(location.hash)).sent(), 'Bearer KEY', 'the header after the page has reloaded itself');
+  equal(await (await load('')).sent(), 'Bearer ', 'the header after the viewer has reloaded it');
 });

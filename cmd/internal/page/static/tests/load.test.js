@@ -7,7 +7,7 @@ test('load: if the server does not answer, the page says so, and it works when t
   const answers = [
     [() => { throw new TypeError('no connection'); }, problem],
     [() => reply('', { status: 503 }), problem],
-    [() => reply('no key', { status: 401 }), 'This page needs a key. Open the full address that "parking ui" prints.'],
+    [() => reply('no key', { status: 401 }), 'This page needs a key. Run "parking ui", or open the full address that parking printed.'],
     [() => reply('revoked', { status: 403 }), 'You were logged out because your one-time link was reused. Open the address that parking printed.'],
   ];
   for (const [i, [answer, want]] of answers.entries()) {
