@@ -13,9 +13,10 @@ import (
 func (t *Tab) startLesson(ctx context.Context, options session.Options) {
 	skipping, arrive := context.WithCancel(ctx)
 	shown := 0
+	lastStep := lastSlideWithStep(t.lesson.Script)
 	faults := lessonFaults{nodes: t.nodes, needed: make(map[linkEffect]bool)}
 	options.Show = func(ctx context.Context, c session.Scene) error {
-		if err := faults.check(c); err != nil {
+		if err := faults.check(c); err != nil && shown <= lastStep { // the conclusion needs no fault
 			return err
 		}
 		defer faults.beginStep(c) // once Show has returned, or the reader's own faults would count
@@ -36,6 +37,19 @@ func (t *Tab) startLesson(ctx context.Context, options session.Options) {
 	<-skipping.Done()
 }
 
+func lastSlideWithStep(script *session.Script) (last int) {
+	shown := 0
+	for _, c := range script.Scenes() {
+		if c.Waits() {
+			shown++
+		}
+		if c.Command != "" {
+			last = shown
+		}
+	}
+	return last
+}
+
 type linkEffect struct {
 	fault.Link
 	fault.Effect
@@ -45,7 +59,7 @@ type linkEffect struct {
 type lessonFaults struct {
 	nodes  *nodes
 	needed map[linkEffect]bool // injected by the lesson since its last heal
-	before map[linkEffect]bool // in force when the current step began; nil between steps
+	before map[uint64]bool     // IDs of the faults in force when the current step began; nil between steps
 }
 
 func (f *lessonFaults) beginStep(c session.Scene) {
@@ -54,17 +68,24 @@ func (f *lessonFaults) beginStep(c session.Scene) {
 	case "heal", "resume":
 		clear(f.needed)
 	default:
-		f.before = f.inForce()
+		f.before = make(map[uint64]bool)
+		for _, active := range f.inForce() {
+			f.before[active.ID] = true
+		}
 	}
 }
 
 // check returns an error if c is text that counts on a fault that has ended. Steps still play, so it is harmless to heal
 // just before the lesson would.
 func (f *lessonFaults) check(c session.Scene) error {
-	now := f.inForce()
-	for l := range now {
-		if f.before != nil && !f.before[l] {
-			f.needed[l] = true
+	now := make(map[linkEffect]bool)
+	for _, active := range f.inForce() {
+		isLessons := f.before != nil && !f.before[active.ID]
+		for link, effect := range active.Links {
+			now[linkEffect{link, effect}] = true
+			if isLessons {
+				f.needed[linkEffect{link, effect}] = true
+			}
 		}
 	}
 	f.before = nil
@@ -76,14 +97,9 @@ func (f *lessonFaults) check(c session.Scene) error {
 	return nil
 }
 
-func (f *lessonFaults) inForce() map[linkEffect]bool {
-	all := make(map[linkEffect]bool)
+func (f *lessonFaults) inForce() (all []fault.Fault) {
 	for _, p := range f.nodes.filter((*process).isRunning) {
-		for _, active := range p.node.Tracer().Faults() {
-			for link, effect := range active.Links {
-				all[linkEffect{link, effect}] = true
-			}
-		}
+		all = append(all, p.node.Tracer().Faults()...)
 	}
 	return all
 }

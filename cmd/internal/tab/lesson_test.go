@@ -117,3 +117,33 @@ func TestReaderMayHealOwnFault(t *testing.T) {
 		}
 	})
 }
+
+func TestLessonNeedsFaultThatReaderInjectedFirst(t *testing.T) {
+	inTab(t, Setup{Lesson: 1, Slide: 7}, func(p *page) {
+		p.awaitSlide(7)
+		p.want("gary> isolate gary", "ok")
+		p.playSlide(7) // isolates gary again
+		p.playSlide(8)
+
+		p.want("gary> heal", "healed")
+		next := p.playSlide(9)
+
+		if !next.IsAborted {
+			p.t.Errorf("healing a cut that both the reader and the lesson made: got the slide %q, want the lesson to stop", next.Text)
+		}
+	})
+}
+
+// Lesson 3 never heals its fault, and slide 11 only draws conclusions.
+func TestReaderMayHealAfterLastStep(t *testing.T) {
+	inTab(t, Setup{Lesson: 3, Slide: 10}, func(p *page) {
+		p.awaitSlide(10)
+
+		p.want("gary> heal", "healed")
+		next := p.playSlide(10)
+
+		if next.IsAborted {
+			p.t.Errorf("healing after the last step: got the outcome %q, want the last slide", next.Outcome)
+		}
+	})
+}
