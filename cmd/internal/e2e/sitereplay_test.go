@@ -71,7 +71,9 @@ func testReplays(t *testing.T, dir string) {
 		place := fmt.Sprintf(`!parking.companion.isChecking && parking.show.slide.shown === %d && parking.show.canPlay`, shown)
 		p = p.replace(browser, home+"lesson-1.html")
 		p.awaitText("#note p", "started this lesson before")
-		p.reload() // opening the lesson must not have replaced the place
+		evaluate[any](p, `parking.prompt.run('larry', 'read')`)
+		p.awaitText("#last", "read")
+		p.reload() // neither opening the lesson nor typing may replace the place
 		p.click("Continue where I left off")
 		p.await("the new tab is at the old place, without the offer", place+` && document.querySelector('#note').hidden`)
 

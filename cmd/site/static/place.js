@@ -7,14 +7,14 @@ const [reached, length] = (read(KEY) ?? '').split('/').map(Number); // "7/16" is
 let saved = '';
 
 /**
- * Returns the slide to offer, or 0. Once the student has done something in this tab, it stores the new place instead.
+ * Returns the slide to offer, or 0. Once the student has moved on in this tab, it stores the new place instead.
  * @param {{ stream: import('./cluster.js').Cluster, show: import('./page/show.js').Show }} page
  */
 export function trackPlace({ stream, show }) {
   const { slide, answer } = /** @type {any} */ (stream.scenario).setup, { shown, slides } = show.slides.at(-1) ?? {};
   const isOwnLesson = !stream.isShared && answer === undefined;
   if (stream.isOpening || !shown || !isOwnLesson) return 0;
-  const isUntouched = stream.number === 0 && !stream.state.inputs.length && !slide;
+  const isUntouched = stream.number === 0 && shown === 1 && !slide;
   if (isUntouched) return reached > shown && length === slides ? reached : 0; // another length means that the lesson has changed
   const place = `${shown}/${slides}`;
   if (place !== saved) write(KEY, place);
