@@ -56,7 +56,7 @@ export class Controls {
       setText(button.querySelector('code'), isolatePlates(line));
       button.setAttribute('aria-disabled', !!isOff); // a disabled button would lose the focus
       button.onclick = ({ detail }) => {
-        const isDoubleClick = detail > 1 && plate === this.sentPlate; // quick clicks may still send one vehicle after another
+        const isDoubleClick = detail === 2 || detail > 2 && plate === this.sentPlate; // further clicks may hurry on to other plates
         if (isOff || isDoubleClick) return;
         this.sentPlate = plate;
         this.turn++;

@@ -41,6 +41,8 @@ test('input: a double click sends one command, but quick clicks can send differe
   for (const label of ['Kill larry', 'Let a vehicle in']) for (const detail of [1, 2, 3]) click(label, detail);
   cluster.enter('larry', 'B 52');
   browser.draw();
+  click('Let a vehicle in', 2);
+  equal(lines.length, 2, 'the number of commands after a double click between which the plate changed');
   click('Let a vehicle in', 3);
   browser.draw();
   click('Let a vehicle in', 1);
