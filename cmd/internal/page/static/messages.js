@@ -30,8 +30,10 @@ export function drawCuts({ history, pen, view, labels, targets }, cuts) {
   const end = cut => history.scale.time(cut.fault.to);
   const endTogether = (a, b) => a.isNow === b.isNow && (a.isNow || Math.abs(end(a) - end(b)) < SAME_HEAL);
   for (const cut of cuts) {
-    const { isNow, top, bottom, start, right } = cut, together = cuts.filter(c => c.top === top && endTogether(c, cut));
-    if (bottom - top < 18 || together.at(-1) !== cut) continue; // all of them are in force from the last one's start
+    const { isNow, top, bottom, start } = cut, band = cuts.filter(c => c.top === top && endTogether(c, cut));
+    // Each stretch of a healed band, from one cut's start to the next, is labelled with the cuts that were in force there.
+    const together = band.slice(0, band.indexOf(cut) + 1), next = band[together.length], right = next?.start ?? cut.right;
+    if (bottom - top < 18 || isNow && next) continue;
     const y = (top + bottom) / 2 + 1, style = { size: 17, weight: 650, colour: theme.bad };
     const [long, short] = describeBand(together, view.rows);
     const text = isNow && [long, short].find(words => pen.textWidth(words, 17, 650) < view.width - view.lotLeft);

@@ -47,3 +47,19 @@ test('bands: a cut that has ended does not attract those in force', () => {
 
   equal(picture(findCuts(page.diagram).filter(band => band.isNow)), 'larry | gary harry', 'the bands in force');
 });
+
+test('bands: a healed band labels the stretch in which only one direction was cut', () => {
+  heal();
+  scrollAway();
+  const passTime = () => {
+    for (let i = 0; i < 3; i++) cluster.add({ kind: 'refused', node: 'harry', plate: 'A', why: 'full', after: 1000 });
+  };
+
+  inject({ cut: ['larry>gary'] });
+  passTime();
+  inject({ cut: ['gary>larry'] });
+  passTime();
+  heal();
+
+  equal(draw().filter(text => /[→↔]/.test(text)), ['larry → gary', 'gary ↔ larry'], 'the labels');
+});
