@@ -4,6 +4,7 @@ import { $, isolatePlates, make, makeVerbatim, onSubmit, setText } from './dom.j
 const LETTER = 10.7; // units; the width of a letter in the prompt
 const FRAME = 27; // letters; the width of the spaces around an answer, of the word "error", and of the button that shows all
 const LINE_BREAK = /[\r\n]/;
+const SESSION_PLAYS = 'The session plays its own steps, so these lines were not sent as your commands';
 
 export class Prompt {
   constructor(page) {
@@ -36,12 +37,13 @@ export class Prompt {
     const lines = text.split(LINE_BREAK).map(line => line.trim()).filter(line => line && !line.startsWith('#'));
     const earlier = [];
     while (lines.length) {
-      const node = this.page.controls.speaker, line = lines.shift();
-      const command = await this.run(node, line, { isTyped: true, earlier: [...earlier] });
+      const line = lines.shift();
+      const command = await this.run(this.page.controls.speaker, line, { isTyped: true, earlier: [...earlier] });
       earlier.push(command);
       if (command?.ok || !lines.length) continue;
-      const why = command ? `error: ${command.answer.trim()}` : 'The session is playing this step. Press Next for the following ones.';
-      return this.open({ node, line, answer: `${why}\n\nThese lines were not run:\n${lines.join('\n')}`, isProse: true });
+      const why = command ? `error: ${command.answer.trim()}\n\nThese lines were not run` : SESSION_PLAYS;
+      const title = `The paste stopped at: ${line}`;
+      return this.open({ line, title, answer: `${why}:\n${lines.join('\n')}`, isProse: true });
     }
   }
 

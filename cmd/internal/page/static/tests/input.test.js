@@ -99,7 +99,7 @@ test('input: pasted lines stop at the step that a session is about to play', asy
   await browser.settle();
 
   equal([lines, play.mock.callCount()], [['read'], 1], 'the lines sent, and the steps played');
-  const want = 'The session is playing this step. Press Next for the following ones.\n\nThese lines were not run:\nspaces';
+  const want = 'The session plays its own steps, so these lines were not sent as your commands:\nspaces';
   equal($('#answer').isOpen && $('#answer pre').textContent, want, 'the panel');
   $('#answer').hidePopover();
 });
