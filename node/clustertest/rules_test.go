@@ -225,7 +225,11 @@ func (s *sim) checkStep() {
 // that case each node is healed separately.
 func (s *sim) checkRecovery() {
 	since := time.Now()
-	limit := recoveryTimeout + stableFor
+	stable := stableFor
+	if s.pace == overlapping && s.profile == node.LAN {
+		stable += lanSuspicion // a suspect is listed as alive, but may yet be declared dead because of a fault that has ended
+	}
+	limit := recoveryTimeout + stable
 	if len(s.stopped()) > 0 && s.isRaft() && s.disk != "none" {
 		limit += time.Minute // the leader waits this long before replacing a voter that has a disk
 	}
@@ -244,7 +248,7 @@ func (s *sim) checkRecovery() {
 		if s.pace == calm {
 			return time.Since(since) > 0
 		}
-		return time.Since(since) > stableFor+2*s.syncTime
+		return time.Since(since) > stable+2*s.syncTime
 	})
 	if !recovered {
 		s.failf("recovery", "the nodes do not agree")

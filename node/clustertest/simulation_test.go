@@ -32,6 +32,7 @@ const (
 
 	recoveryTimeout = 30 * time.Second // how long a healed cluster may take to converge
 	stableFor       = 2 * time.Second  // how long it must then stay converged
+	lanSuspicion    = 8 * time.Second  // the longest suspicion under the LAN profile; otherwise, suspicions expire within stableFor
 )
 
 // TestSimulation subjects a random cluster to random faults while users send it requests, and checks that it keeps the
@@ -246,9 +247,9 @@ func (s *sim) healEverything() {
 		s.sleep(catchUpTime)
 		s.healSelected(s.faults.awake()[0], node.Selection{All: true})
 		s.sleep(catchUpTime)
-		// A node may have missed the heal, and under the LAN profile a suspicion can take 8 s to time out.
+		// A node may have missed the heal, and still be suspected.
 		if s.profile == node.LAN {
-			s.sleep(8 * time.Second)
+			s.sleep(lanSuspicion)
 		}
 	}
 	s.restartExited()
