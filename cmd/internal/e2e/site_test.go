@@ -178,17 +178,22 @@ func (p *tab) awaitRun() {
 	p.await("the worker has started or repeated the run", `parking.stream.isOpening === false`)
 }
 
-// click waits until nothing covers the first visible button whose label starts with text, then clicks it.
+// click waits until nothing covers the first visible button whose label starts with text, then clicks it. If the page moves
+// the button just before the mouse gets there, the click has no effect and is repeated.
 func (p *tab) click(text string) {
 	p.t.Helper()
-	p.await("the mouse can reach a button "+text, fmt.Sprintf(`(button => {
-		button.scrollIntoView({ block: 'nearest' });
-		const { x, y, width, height } = button.getBoundingClientRect();
-		observer.target = [x + width / 2, y + height / 2];
-		return button.contains(document.elementFromPoint(...observer.target));
-	})([...document.querySelectorAll('button')].find(b => b.textContent.startsWith(%q) && b.checkVisibility()))`, text))
-	at := evaluate[[2]float64](p, `observer.target`)
-	p.do(chromedp.MouseClickXY(at[0], at[1]))
+	const attempts = 5
+	for range attempts {
+		p.await("the mouse can reach a button "+text, fmt.Sprintf(`observer.aimAt(%q)`, text))
+		at := evaluate[[2]float64](p, `observer.target`)
+		p.do(chromedp.MouseClickXY(at[0], at[1]))
+		// The evaluation fails if the click has led to another page, which means that it didn't miss.
+		if hasMissed, _ := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`observer.stopAiming()`)); !hasMissed {
+			return
+		}
+		p.t.Logf("the button %q moved away from the mouse", text)
+	}
+	p.t.Fatalf("%d clicks in a row missed the button %q, want it to stay in place", attempts, text)
 }
 
 func (p *tab) awaitText(selector, text string) {

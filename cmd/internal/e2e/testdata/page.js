@@ -50,6 +50,39 @@ globalThis.observer = {
     [...vehicles].find(vehicle => vehicle.querySelector('b').textContent === plate).click();
   },
 
+  /**
+   * Sets target to the middle of the first visible button whose label starts with text, and reports whether the mouse can reach
+   * it. If so, the mouse has no effect on other elements until stopAiming is called.
+   */
+  aimAt(text) {
+    const button = [...document.querySelectorAll('button')].find(b => b.textContent.startsWith(text) && b.checkVisibility());
+    button.scrollIntoView({ block: 'nearest' });
+    const { x, y, width, height } = button.getBoundingClientRect();
+    this.target = [x + width / 2, y + height / 2];
+    if (!button.contains(document.elementFromPoint(...this.target))) return false;
+
+    this.aiming = new AbortController();
+    const guard = event => {
+      if (event.target.closest('button')?.textContent.startsWith(text)) {
+        if (event.type === 'click') this.aiming.abort();
+        return;
+      }
+      this.hasMissed = true;
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    };
+    for (const type of ['pointerdown', 'click']) addEventListener(type, guard, { capture: true, signal: this.aiming.signal });
+    return true;
+  },
+
+  /** Reports whether the mouse has hit something other than the button. */
+  stopAiming() {
+    const { hasMissed = false } = this;
+    this.aiming?.abort();
+    this.hasMissed = false;
+    return hasMissed;
+  },
+
   /** The node that runs each gate. If several nodes run a gate, their names are joined by a plus. */
   gates() { return [1, 2, 3, 4].map(gate => this.nodes().filter(node => node.gates.includes(gate)).map(node => node.name).join('+')); },
 
