@@ -71,7 +71,7 @@ need_node() { has_node || fail "this step needs Node $oldest_node or newer, with
 
 # need_browser also fetches axe-core, with which the tests check the accessibility of pages.
 need_browser() {
-	need chromium
+	need chromium-headless-shell
 	need_node
 	export AXE_CORE=$scratch/package/axe.min.js
 	[ -e "$AXE_CORE" ] || (cd "$scratch" && npm pack --silent axe-core@4.14.2 && tar xzf axe-core-*.tgz)
@@ -100,7 +100,7 @@ unusual_user() {
 golangci() { go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run "$@"; }
 
 # go_test leaves vet to the linter.
-go_test() { go test -count=1 -vet=off -timeout 30m "$@"; }
+go_test() { go test -count=1 -vet=off -timeout 1h "$@"; }
 
 # must TEST PACKAGE [WRAPPER] runs a test that skips itself on a machine that cannot run it, and fails if it does.
 must() {

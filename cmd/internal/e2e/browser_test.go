@@ -32,18 +32,24 @@ import (
 // so its pages get no service worker.
 const plainHost = "classroom.test"
 
+// browsers lists Chromium's programs in order of preference. The headless shell has the same engine as the full browser, but
+// no user interface to build for each tab, which saves a third of the CPU time.
+var browsers = []string{"chromium-headless-shell", "chrome-headless-shell", "chromium", "chromium-browser", "google-chrome"}
+
 // startBrowser runs headless Chromium until the test ends. It skips the test if Chromium is missing or won't start.
 func startBrowser(t testing.TB) context.Context {
 	t.Helper()
 	var path string
 	var err error
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
+	for _, name := range browsers {
 		if path, err = exec.LookPath(name); err == nil {
 			break
 		}
 	}
-	testkit.Needs(t, "Chromium (Debian: chromium)", err)
+	testkit.Needs(t, "Chromium (Debian: chromium-headless-shell)", err)
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(testkit.Patience),
+		// Most tabs close before optimized WebAssembly would repay the cost of compiling it, so optimize only the hottest code.
+		chromedp.Flag("js-flags", "--wasm-tiering-budget=2000000000"),
 		// Keep both the page and Chromium itself off the network: they can reach only 127.0.0.1.
 		chromedp.Flag("host-resolver-rules", "MAP "+plainHost+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
 	if os.Getuid() == 0 {

@@ -72,7 +72,6 @@ func TestSite(t *testing.T) {
 			}
 		}
 	})
-	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
 	t.Run("Firefox", func(t *testing.T) { testLinkInFirefox(t, dir) })
 	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })
@@ -92,9 +91,9 @@ func TestSite(t *testing.T) {
 	t.Run("updates", func(t *testing.T) { testSiteUpdates(t, dir) })
 	t.Run("failures", func(t *testing.T) { testSiteFailures(t, dir) })
 
-	// These parallel subtests start last, when the other tests have usually finished. They use virtual time, so
+	// These subtests start last, and run in parallel because each needs only one processor. They use virtual time, so
 	// competing for the CPU can't make them fail.
-	for _, name := range []string{"pictures", "raft", "advice"} {
+	for _, name := range []string{"runs", "pictures", "raft", "advice"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			runNodeTests(t, name+".test.mjs", dir)
