@@ -106,10 +106,12 @@ func TestJSONAnswers(t *testing.T) {
 		}
 		waitForMinute()
 		time.Sleep(123 * time.Millisecond)
-		for _, line := range []string{`track_entry "B <&> 2" 2`, "gate 1 enter A1", "set spaces 120", "help gate"} {
-			if line != "help gate" {
-				checkEqual(t, line, larry.mustExec(line), `{"ok":true}`+"\n")
-			}
+		for _, line := range []string{`track_entry "B <&> 2" 2`, "gate 1 enter A1", "set spaces 120"} {
+			checkEqual(t, line, larry.mustExec(line), `{"ok":true}`+"\n")
+		}
+		const helpStart = `{"ok":true,"commands":[{"name":"gate","usage":"gate N enter PLATE | `
+		if got := larry.mustExec("help gate"); !json.Valid([]byte(got)) || !strings.HasPrefix(got, helpStart) {
+			t.Errorf("help gate: got %s, want JSON that starts with %s", got, helpStart)
 		}
 		status := larry.node.Status()
 		checkEqual(t, "read", larry.mustExec("read"), `{"node":"larry","ledger":"crdt","digest":"`+digestHex(status.Digest)+

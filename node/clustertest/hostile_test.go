@@ -201,11 +201,17 @@ func (l *lab) clusterWithMallory() (nodes []*testNode, gossip replicate.Gossip) 
 // peerClient returns an RPC dialer that authenticates as the named node without joining the cluster.
 func (l *lab) peerClient(name string) (dial func(addr string) *peer.Link) {
 	l.t.Helper()
-	host, err := l.Net.Host("10.0.0.9", 9000)
+	return l.peerClientWith(name, machine.Keys(), 9000)
+}
+
+// peerClientWith is like peerClient, but uses the given cookie and port.
+func (l *lab) peerClientWith(name string, keys *cookie.Keys, port int) (dial func(addr string) *peer.Link) {
+	l.t.Helper()
+	host, err := l.Net.Host("10.0.0.9", port)
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	cert, err := machine.Keys().Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
+	cert, err := keys.Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
 	if err != nil {
 		l.t.Fatal(err)
 	}

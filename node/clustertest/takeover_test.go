@@ -1,9 +1,11 @@
 package clustertest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"parking/lot"
 	"parking/node"
 )
 
@@ -50,10 +52,16 @@ func TestGatesTakenOverAfterCrash(t *testing.T) {
 		l.crash("larry")
 		l.settled(5 * time.Second)
 		time.Sleep(time.Second)
+
+		var moved []lot.GateID
 		for _, e := range all[2].received(node.GatesRun) {
+			moved = append(moved, e.Gates...)
 			if e.From != "" || e.Reason != "larry failed" {
-				t.Errorf("harry reports %+v", e)
+				t.Errorf("after larry crashed, harry reports %+v, want the reason \"larry failed\" and no previous owner", e)
 			}
+		}
+		if slices.Sort(moved); !slices.Equal(moved, []lot.GateID{1, 2, 3, 4}) {
+			t.Errorf("after larry crashed, harry reports that the gates %v moved, want each of the four once", moved)
 		}
 	})
 }

@@ -47,21 +47,21 @@ func TestNoCoordinatedOmission(t *testing.T) {
 	})
 }
 
-// Slow operations must not shift the times at which later ones are due, and an error must stop the loop.
+// Slow operations must not delay the start of later ones, and an error must stop the loop.
 func TestOpenLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
-		var last time.Time
 		_ = openLoop(t.Context(), 11, 100*time.Millisecond, sleepUntil, func(_ context.Context, i int, due time.Time) error {
-			if i == 10 {
-				last = due
+			if want := time.Duration(i) * 100 * time.Millisecond; due.Sub(begin) != want || time.Since(begin) != want {
+				t.Errorf("operation %d was due after %v and started after %v, want %v for both", i, due.Sub(begin), time.Since(begin), want)
 			}
 			time.Sleep(3 * time.Second)
 			return nil
 		})
-		if got := last.Sub(begin); got != time.Second {
-			t.Errorf("the last was due after %v", got)
+		if got := time.Since(begin); got != 4*time.Second {
+			t.Errorf("the loop returned after %v, want 4s, when its last operation ends", got)
 		}
+
 		broken := errors.New("broken")
 		var times atomic.Int64
 		err := openLoop(t.Context(), 1000, time.Second, sleepUntil, func(_ context.Context, i int, _ time.Time) error {

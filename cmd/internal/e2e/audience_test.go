@@ -297,8 +297,8 @@ func TestPageKeepsLastPicture(t *testing.T) {
 	d.wantLastPicture(t)
 }
 
-// Ctrl-C at each of these stages must make "parking demo --ui" remove its temporary files and exit with status 130. The
-// "status" steps print PIDs, so that after the failed step awaitExit can also check that those nodes have exited.
+// Ctrl-C at each of these stages must make "parking demo --ui" stop its nodes, remove its temporary files and exit with
+// status 130. The "status" steps print the PIDs that awaitExit checks.
 func TestInterruptWithPage(t *testing.T) {
 	for name, await := range map[string]func(*testing.T, *pageDemo){
 		"before the page is open": func(*testing.T, *pageDemo) {},

@@ -62,6 +62,9 @@ type demoProcess struct {
 	stdout  io.Closer
 	lines   *bufio.Scanner // reads stdout, the transcript
 	stderr  strings.Builder
+
+	pids    []int    // the processes that "status" has listed in the transcript so far
+	running *os.File // the read end of a pipe that stays open while the demo or any of its descendants runs
 }
 
 func startDemo(t *testing.T, args ...string) *demoProcess {
@@ -89,6 +92,13 @@ func (d *demoProcess) run(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.stdout, d.lines = stdout, bufio.NewScanner(stdout)
+	running, inherited, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer inherited.Close()
+	t.Cleanup(func() { running.Close() })
+	d.running, d.ExtraFiles = running, []*os.File{inherited}
 	if err := d.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -105,6 +115,7 @@ func (d *demoProcess) readUntil(t *testing.T, end string) string {
 	for d.lines.Scan() {
 		silent.Reset(testkit.Patience)
 		fmt.Fprintln(&text, d.lines.Text())
+		d.pids = append(d.pids, pidsIn(d.lines.Text())...)
 		if end != "" && strings.HasSuffix(d.lines.Text(), end) {
 			return text.String()
 		}
@@ -116,7 +127,7 @@ func (d *demoProcess) readUntil(t *testing.T, end string) string {
 }
 
 // awaitExit waits for the demo to exit and returns the rest of the transcript. It checks the exit code, that no
-// temporary files remain, and that every process whose PID is in the returned text has exited.
+// temporary files or processes remain. Those in d.pids must have exited before the demo did.
 func (d *demoProcess) awaitExit(t *testing.T, code int) (transcript string) {
 	t.Helper()
 	transcript = d.readUntil(t, "")
@@ -127,10 +138,14 @@ func (d *demoProcess) awaitExit(t *testing.T, code int) (transcript string) {
 	if left, err := os.ReadDir(d.tempDir); err != nil || len(left) > 0 {
 		t.Errorf("the demo left %v, %v", left, err)
 	}
-	for _, pid := range pidsIn(transcript) {
+	for _, pid := range d.pids {
 		if !isGone(pid) {
-			t.Errorf("the demo left the process %d", pid)
+			t.Errorf("the demo exited while process %d was still running, want it to stop its nodes first", pid)
 		}
+	}
+	_ = d.running.SetReadDeadline(time.Now().Add(testkit.Patience))
+	if _, err := io.ReadAll(d.running); err != nil {
+		t.Errorf("%v after the demo exited, a process that it started is still running (%v), want none", testkit.Patience, err)
 	}
 	return transcript
 }
@@ -221,6 +236,9 @@ func TestSignalCleansUp(t *testing.T) {
 	for sig, code := range map[syscall.Signal]int{syscall.SIGINT: 130, syscall.SIGTERM: 143} {
 		d := startDemo(t, sessionFile(t, waitingSession))
 		before := d.readUntil(t, "25s")
+		if len(d.pids) != 2 {
+			t.Fatalf("the transcript lists the processes %v, want two:\n%s", d.pids, before)
+		}
 		if err := d.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
@@ -234,17 +252,13 @@ func TestSignalCleansUp(t *testing.T) {
 func TestStoppedNodeIsCleanedUp(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, waitingSession))
-	pids := pidsIn(d.readUntil(t, "25s"))
-	if len(pids) != 2 {
-		t.Fatalf("the nodes' processes are %v", pids)
+	if d.readUntil(t, "25s"); len(d.pids) != 2 {
+		t.Fatalf("the transcript lists the processes %v, want two", d.pids)
 	}
-	if err := errors.Join(syscall.Kill(pids[0], syscall.SIGSTOP), d.Process.Signal(os.Interrupt)); err != nil {
+	if err := errors.Join(syscall.Kill(d.pids[0], syscall.SIGSTOP), d.Process.Signal(os.Interrupt)); err != nil {
 		t.Fatal(err)
 	}
 	d.awaitExit(t, 130)
-	if !isGone(pids[0]) {
-		t.Error("the stopped process still runs")
-	}
 }
 
 func TestNodesEndWithKilledDemo(t *testing.T) {

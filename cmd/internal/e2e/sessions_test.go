@@ -243,15 +243,15 @@ func readSession(t *testing.T, path string) (all []sessionLine, lines []string) 
 	return all, lines
 }
 
-// falsify copies a session and makes its first expected answer wrong. It returns the copy's path, the text before and
-// after the altered line, and that line's number.
-func falsify(t *testing.T, path string) (file, before, after string, line int) {
+// falsify copies a session and makes the first expected answer that matches kind wrong. It returns the copy's path, the
+// text before and after the altered line, and that line's number.
+func falsify(t *testing.T, path string, kind *regexp.Regexp) (file, before, after string, line int) {
 	t.Helper()
 	all, lines := readSession(t, path)
 	// Pick the first answer, so that the session fails early.
-	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer })
+	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer && kind.MatchString(l.text) })
 	if first < 0 {
-		t.Fatalf("%s has no expected answers", path)
+		t.Fatalf("%s has no expected answer that matches %s", path, kind)
 	}
 	wrong := all[first]
 	before, after = strings.Join(lines[:wrong.index], "\n"), strings.Join(lines[wrong.index+1:], "\n")
@@ -264,14 +264,21 @@ func falsify(t *testing.T, path string) (file, before, after string, line int) {
 }
 
 // A wrong expectation must fail the session with a clear message, and --update must correct that line and nothing else.
-// The test falsifies the first expected answer in two session files and a Markdown page.
 func TestWrongExpectation(t *testing.T) {
 	testkit.NeedsLong(t, "plays three sessions three times")
 	t.Parallel()
-	for _, path := range []string{"scripts/crash.park", "scripts/full.park", "docs/scripting.md"} {
-		t.Run(filepath.Base(path), func(t *testing.T) {
+	textPattern := regexp.MustCompile(`^\s+[^.\s]`)
+	for _, c := range []struct {
+		name, path string
+		kind       *regexp.Regexp
+	}{
+		{"text", "scripts/crash.park", textPattern},
+		{"a JSON field", "scripts/full.park", fieldPattern},
+		{"a Markdown page", "docs/scripting.md", textPattern},
+	} {
+		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			file, before, after, line := falsify(t, path)
+			file, before, after, line := falsify(t, c.path, c.kind)
 			d := startDemo(t, file)
 			if got := d.awaitExit(t, 1); !strings.Contains(got, ", failed\n") {
 				t.Errorf("the transcript is\n%s", got)

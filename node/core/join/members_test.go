@@ -247,7 +247,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 		kind, rotating string
 		notice, sees   string
 	}{
-		"another ledger": {"raft", "", "this cluster runs --ledger raft, not crdt; start this node with --ledger raft, or gary with --ledger crdt; changes that were recorded here meanwhile exist only here", "gary.2 failed, larry.1 alive"},
+		"another ledger": {"raft", "", "refused: this cluster runs --ledger raft, not crdt; start this node with --ledger raft, or gary with --ledger crdt; changes that were recorded here meanwhile exist only here", "gary.2 failed, larry.1 alive"},
 		"a rotation":     {"crdt", "moe", "", "gary.2 alive, larry.1 alive"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -262,9 +262,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 					larry.list(member.Member{Name: "gary", Addr: addr(2), Incarnation: 2, Status: member.Failed})
 				})
 				l.sleep(20 * time.Second)
-				if text := larry.read(); strings.Count(text, "alone") != strings.Count(c.notice, "alone") || !strings.Contains(text, c.notice) {
-					t.Errorf("larry reports %q, want %q once", text, c.notice)
-				}
+				l.want("after 20 s of refusals, larry reports", larry.read(), c.notice)
 				gary.set("")
 				l.sleep(20 * time.Second)
 				l.want("later larry sees", larry.sees(), c.sees)

@@ -18,7 +18,8 @@ import (
 	"parking/node/testkit"
 )
 
-// Mutations made while a push is in flight must be coalesced into the next one, whether the peer is slow or fast.
+// Mutations made while a push is in flight must be coalesced into the next one, whether the peer is slow or fast. A slow
+// peer must not hold up the others.
 func TestSendersGatherMutations(t *testing.T) {
 	withPeers(t, 2, func(d *testReplicator) {
 		d.peers.all["peer-01"].set(100*time.Millisecond, nil)
@@ -26,15 +27,20 @@ func TestSendersGatherMutations(t *testing.T) {
 			d.write(3)
 			time.Sleep(200 * time.Microsecond)
 		}
-		time.Sleep(time.Second)
-		d.wantPushes("while the first was under way", "peer-01", 3, 27)
+		time.Sleep(10 * time.Millisecond)
+
+		d.wantPushes("after 12 ms", "peer-01", 3)
 		total, pushes := 0, d.peers.all["peer-00"].pushed(d.t)
 		for _, n := range pushes {
 			total += n
 		}
 		if total != 30 || len(pushes) < 2 || len(pushes) > 4 {
-			d.t.Errorf("the quick one was told %v", pushes)
+			d.t.Errorf("while the slow peer's first push was in flight, the fast peer got %v, want all 30 mutations in 2 to 4 pushes", pushes)
 		}
+
+		time.Sleep(time.Second)
+
+		d.wantPushes("after a second", "peer-01", 3, 27)
 		if n := d.gossip.broadcast.Load(); n > 0 {
 			d.t.Errorf("%d events were broadcast too", n)
 		}
