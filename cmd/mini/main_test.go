@@ -167,21 +167,31 @@ func (p *process) awaitCars(count int, origin string) {
 	}
 }
 
-// A new node must copy the whole lot before it runs its first command, even if that takes several packets.
+// A new node must copy the whole lot before it runs its first command, even if that takes several packets and its peer
+// is too busy to answer the first pull.
 func TestStartCopiesTheLot(t *testing.T) {
-	testkit.NeedsLong(t, "fails if a busy computer delays a pull by a second")
+	testkit.NeedsLong(t, "waits for a pull to time out")
 	c := newComputer(t)
 	larry := c.startHere("larry")
 	larry.mu.Lock()
 	for i := range 300 {
 		larry.lot.Record(larry.id, Change{Plate: fmt.Sprint("CAR", i), Gate: 1})
 	}
-	larry.mu.Unlock()
+	countQueries := func() int {
+		clock, _ := strconv.Atoi(larry.serf.Stats()["query_time"])
+		return clock
+	}
+	before := countQueries()
+
 	harry := c.launch(nil, "harry", "limozeen")
 	fmt.Fprintln(harry.input, "read\nquit")
+	// larry can't answer while it is locked. harry's third query comes after its first has timed out.
+	testkit.Poll(testkit.Patience, func() bool { return countQueries() >= before+3 || strings.Contains(harry.printed(), "spaces taken") })
+	larry.mu.Unlock()
 	harry.wantExit(0)
+
 	if got := harry.printed(); !strings.Contains(got, "300 of 100") {
-		t.Errorf("harry has printed\n%s", got)
+		t.Errorf("harry's first \"read\" printed\n%s\nwant larry's 300 vehicles", got)
 	}
 }
 

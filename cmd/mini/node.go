@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -58,13 +59,24 @@ func start(name, cookie string) (n *Node, err error) {
 	}
 	go n.run(events)
 	for _, other := range n.others() {
-		hasAnswered := n.pull(other) == nil // an ID left over from before a restart won't answer
+		hasAnswered := n.catchUp(other)
 		if hasAnswered && nameOf(other) == name {
 			_ = n.serf.Leave()
 			return nil, fmt.Errorf("a mini named %s is already running; choose a different --sname", name)
 		}
 	}
 	return n, nil
+}
+
+// catchUp pulls from a peer, and reports whether it has answered. A busy peer may need several attempts. An ID left over
+// from before a restart never answers, but Serf soon marks it as failed.
+func (n *Node) catchUp(id string) bool {
+	for attempt := 0; attempt < 10 && slices.Contains(n.others(), id); attempt++ {
+		if n.pull(id) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // others returns the IDs of the peers that Serf believes are alive.
